@@ -67,8 +67,8 @@ type Machine interface {
 	// Answered takes the answer to what the machine has asked, once for each Ask, or REQUEST_TIMED_OUT. What an earlier
 	// machine of the key had asked is not answered to this one.
 	Answered(now time.Time, ask uint64, response any, err error) Outcome
-	// MetadataChanged is called after Restore, and whenever the cluster's metadata has changed since. A machine that is
-	// idle, and may have been dropped, hears of it late, or not where no partition was deleted.
+	// MetadataChanged is called after Restore, and whenever the cluster's metadata has changed since. An idle machine
+	// that was dropped is restored for that only where a partition was deleted (coordinator.Kind, SweepEvery).
 	MetadataChanged(now time.Time, c Cluster) Outcome
 	// Tick does what is due at now.
 	Tick(now time.Time) Outcome
@@ -81,9 +81,9 @@ type Machine interface {
 // A Cluster is what machines see of the cluster's metadata, as their node knows it. What it does not have may be gone,
 // or so new that the node has not heard of it. It never changes.
 type Cluster interface {
-	// IsDeleted tells whether the partition that had the number is gone for ever.
+	// IsDeleted tells whether the partition that had the number is gone for ever. That is known after a restart too.
 	IsDeleted(number kafka.PartitionNumber) bool
-	// WasDeleted tells whether a topic is known to be gone. False says nothing.
+	// WasDeleted tells whether this process has seen the topic go, for rows that have no number. False says nothing.
 	WasDeleted(id kafka.TopicID) bool
 }
 

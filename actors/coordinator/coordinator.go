@@ -34,8 +34,8 @@ type Kind struct {
 	IsNothing func(key string, body any) bool
 	// NotServing is the answer where another node leads.
 	NotServing *kerr.Error
-	// SweepEvery is how often the machine of every key without an actor is made to look at the time; 0 for never. It
-	// also happens when the replica begins to lead.
+	// SweepEvery is how often the machine of every key without an actor is made to look at the time and the metadata.
+	// That also happens when the replica begins to lead, and when partitions were deleted. With 0 it never happens.
 	SweepEvery time.Duration
 }
 

@@ -18,12 +18,17 @@
 // is proposed late, when another leader may have recorded something in between, is refused by its epoch.
 //
 // A coordinator that was frozen, or is cut off, may have been replaced without knowing it. So an answer without records
-// of its own leaves only once a majority has said that the replica still leads (proof.go), whatever it tells: offsets,
-// members, that there is no such group. Answers that come together share one such round. Only those that a machine
-// marks (partition.Reply, AtOnce) wait for nothing and go straight to who asked: a heartbeat's plain 'go on'.
+// of its own leaves only once a majority has said that the replica still leads, whatever it tells: offsets, members,
+// that there is no such group. That proof is a ReadIndex round of raft, which the coordinator gets by asking its
+// replica for the latest offset (proof.go). Answers that come during a round share the next one. Only those that a
+// machine marks (partition.Reply, AtOnce) wait for nothing and go straight to the session: a heartbeat's plain 'go on'.
 //
 // A machine can ask others, partitions and machines of other keys. Such a question waits like an answer: it leaves when
-// what the machine had recorded is applied. Machines hear of each change of the metadata, too (partition.Machine).
+// what the machine had recorded is applied.
+//
+// A machine that has an actor hears of each change of the metadata. The coordinator sweeps the other keys (glance.go)
+// when it begins to serve, when partitions were deleted, and every Kind.SweepEvery: it restores each machine from its
+// rows, and gives it an actor if it has something to do. That is how an idle group forgets offsets.
 //
 // To add a kind of machine takes a package with the machine, a Kind in the table of the node (actors/cluster,
 // Machines), and rows for what other nodes ask it (actors/wire, values). partition/machinetest is such a package, and

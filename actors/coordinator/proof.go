@@ -6,8 +6,8 @@ import (
 	"troupe/partition/kafka"
 )
 
-// A proof is what answers wait for that tell of state: a majority says that the replica still leads. Without it another
-// replica may have taken over, and have recorded what these answers don't know.
+// A proof holds back answers that tell of state until a majority has confirmed that the replica still leads. Without it
+// another replica may have taken over, and have recorded what these answers don't know.
 type proof struct {
 	slot    uint64   // of the round that is under way; 0 where none is
 	waiting []answer // for that round
