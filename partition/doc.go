@@ -53,14 +53,14 @@
 //     replica gets the state at the index (state.at).
 //   - Between the moment when raft accepts a snapshot and the one when it is durable the log is the new one and the
 //     state the old one: nothing is noted meanwhile.
-//   - Who has nothing to say sleeps (quiescence): the leader tells the others with Rest, and none needs ticks. That a
-//     leader is gone they have to be told then, by ForgetLeader or Wake; that its followers are, the leader learns from
-//     SetLive. A heartbeat without news does not wake a follower.
-//   - A leader that was replaced learns of it within two election time-outs, as long as it reaches anybody of the
-//     majority that has elected another one: whoever is asked for a vote wakes it. One that is cut off from the
-//     majority stops leading in that time from when its node misses the others. Until then a fetch may be answered with
-//     a high watermark that is no longer the newest, as in Kafka, and so may DescribeQuorum be. A DeleteRecords that
-//     changes nothing needs no proof. Everything else that could be old waits for proof of leadership.
+//   - An idle partition sleeps (quiescence.go): the leader tells its followers with Rest, and no replica needs ticks.
+//     The caller then has to tell a follower that its leader is gone (ForgetLeader, Wake), and a leader that its
+//     followers are (SetLive). A heartbeat without news does not wake a follower.
+//   - A leader that was replaced learns of it within two election time-outs, as long as it reaches a replica of the
+//     majority that has elected another one: a replica that is asked for its vote wakes the leader. A leader that is
+//     cut off from the majority steps down within the same time, counted from when its node misses the others. Until
+//     then it may answer Fetch, as in Kafka, and DescribeQuorum with an old high watermark. A DeleteRecords that
+//     changes nothing needs no proof. Everything else that could be old waits for a ReadIndex round (questions.go).
 //   - The age of records does not go by a leader's clock that is ahead of those of the other nodes, and the timestamps
 //     that it gives not by one that is behind them (SetSkew).
 //   - Retention moves the log start by a command and lets the store drop what lies below; segments are a count of bytes

@@ -20,12 +20,13 @@ type Rest struct {
 // each other's death without it. A leader sleeps when there is nothing that it could say to a replica on a live node,
 // the others when it has told them. Whatever may lead to something wakes it.
 //
-// A sleeping leader sends nothing, and so does not find out that it was replaced. Another leader has the votes of a
-// majority, and this one has links with a majority: one of these replicas was asked for its vote. Whoever is asked
-// wakes the leader (wakeLeader), and answers its next heartbeat with the later term. Where that was before the leader
-// woke, because it stood still or was cut off, only such answers tell. So it does not sleep again before all replicas
-// on live nodes have said something. One that never does may have been replaced since; then raft has the leader step
-// down.
+// A sleeping leader sends nothing, and so would not find out that it was replaced. But it sleeps only while it has
+// links with a majority, and a candidate needs the votes of a majority: some replica is in both. That replica wakes the
+// leader when it is asked for its vote (wakeLeader), and answers the next heartbeat with its own term.
+//
+// A leader that was frozen or cut off may have missed the wake-up. Then only the answers to its heartbeats tell it of
+// the later term. So a leader that was woken does not sleep again before every replica on a live node has answered
+// (follower.answered). Where no majority answers, raft has the leader step down (CheckQuorum).
 type quiescence struct {
 	asleep bool
 	woken  bool // since the last Ready
@@ -122,9 +123,9 @@ func (p *Partition) wakes(m *pb.Message) bool {
 	return true
 }
 
-// wakeLeader wakes the leader, whichever of the other voters that is, where one of them asks for votes. That one misses
-// the leader, which may be cut off from it alone: asleep the leader would not find out that it is replaced, and nobody
-// would keep up the lease by which the others refuse their votes.
+// wakeLeader sends a wake-up to the other voters when a candidate asks this replica for its vote; only the leader acts
+// on it. The leader may be cut off from the candidate alone. Asleep it would not find out that it is replaced, and
+// would not keep up the lease by which its followers refuse their votes.
 func (p *Partition) wakeLeader(m *pb.Message) {
 	if t := m.GetType(); t != pb.MsgPreVote && t != pb.MsgVote || p.replica.IsLeader() {
 		return
