@@ -45,21 +45,20 @@ func NewAdmission(now func() time.Time) *Admission {
 // Image is what the node knows of the cluster's metadata.
 func (a *Admission) Image() *metadata.Image { return a.router.View().Image }
 
-// linkedWith notes that the node with an id is there, with a folder, or with an empty one that it is not.
+// linkedWith notes the store id of a node that is linked; an empty one says that the link is down.
 func (a *Admission) linkedWith(id kafka.BrokerID, store string) { a.linked.Store(id, store) }
 
-// Admit refuses these, by what the metadata says of them, before they ask to be registered. What they do then: see
-// heed.
+// Admit refuses a caller by what the metadata says of it, before it asks to be registered. What the caller does then
+// stands at node.heed.
 //
-//   - A node that has gone on without this one, and this one without it, since the metadata was recovered on both: the
-//     one of the earlier recovery. One whose version the cluster can't have any more. A process that was reverted
-//     together with its memory. They end.
-//   - A node that was given up (givenUp), or has an older copy of its folder. It begins anew. But it knows first what
-//     it has gone by: another store says that, too. And where it was given up, but has gone on itself since, it is this
-//     node that is to begin anew.
-//   - A folder that is not the one that is registered under its node's id, while that one is there. Of two that are
-//     told to be at the same address the other one can't be there, though this node, which may have been frozen, has
-//     not noticed.
+//   - The caller is to end where the metadata was recovered on both sides and its recovery is the earlier one, where
+//     the cluster can't have its version any more, and where its process was reverted together with its memory.
+//   - The caller is to begin anew where it was given up (givenUp), or has an older copy of its folder. It is refused
+//     only for now while it still reads its metadata, since its next store has to name the last recovery in there. So
+//     is a caller that was given up and has a later recovery than this node: then this node is to begin anew.
+//   - The caller's id is taken where it is registered with another folder, and that folder's node is linked. This does
+//     not hold for a caller at the registered address: the other node can't be there any more, though this node, which
+//     may have been frozen, has not noticed.
 func (a *Admission) Admit(h link.Hello) error {
 	image := a.router.View().Image
 	b, recovered := image.Broker(h.Node), image.RecoveredMicros()

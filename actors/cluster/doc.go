@@ -86,18 +86,20 @@
 // A data folder may be an older copy of what it was, such as a restored backup or the disk of a reverted machine: it
 // lacks what its replicas have voted and acknowledged since. Three things tell, each where the one before it can't:
 //
-//   - Marks. The folder gets one before the node registers: at its start, after it was fenced, and every ten minutes.
-//     The node's row in the metadata has the newest one. Whoever has heard of a mark that the folder lacks refuses it:
-//     another node in its answer to the greeting (admission.go), and the controller when the node registers.
+//   - Marks. A mark is a counter together with a random number of the process (metadata.AddMark). The folder gets one
+//     before the node registers: at its start, after it was fenced, and every ten minutes. The node's row in the
+//     metadata has the newest one. A folder that lacks the mark of that row is refused: by another node in its answer
+//     to the greeting (admission.go), and by the controller when the node registers.
 //   - A leader's heartbeat, where the copy has the newest mark. A leader that goes on has the answers of the replicas
 //     that were on the disk (partition/consensus, Ready.Forgotten). Where the copy has a replica that was given up
 //     since, in a recovery, it is enough that the leader counts on the next one (failed.go).
 //   - A note in the folder of what a heartbeat has proved (logstore, NoteOlderCopy), since the next process may find
 //     other leaders. It greets others with the folder's first mark only, so that they refuse it for its marks.
 //
-// Whom a node refuses by what it knows of the cluster stands in one place (Admission.Admit), and what the refused one
-// does in another (node.heed); the greeting alone is judged by package link. A link of before it was known ends
-// (membership.link). The controller goes by the same marks when a node registers (node.register).
+// Package link refuses what two greetings alone show, such as another cluster's id. Admission.Admit refuses by what the
+// metadata says, and node.heed (refusal.go) is what the refused node does then. A link that was made before the
+// metadata showed the older copy is closed (membership.link). The controller checks the same marks when a node
+// registers.
 //
 // What follows is the same: the node's actors end, and it begins anew with the folder as another store (supervisor,
 // Start; logstore, BeginAnew), without a vote, like a node whose disk was replaced. As it registers the controller

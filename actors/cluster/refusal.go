@@ -72,10 +72,14 @@ const settledWithin = 3 * time.Second
 //	the other one has another controller                              the node begins anew
 //	nobody has one                                                    the node waits: it serves nobody either
 //
-// Some need not wait for that. One that has not been registered yet has no cluster. That it was given up a node
-// believes, since an operator has said so. So does one that was linked with the other node's folder before: only a
-// machine that was reverted together with its memory hears such a thing from it. But neither believes an older copy,
-// such as one that has gone on alone somewhere else.
+// The table holds once the claim has lasted for settledWithin. In three cases the node begins anew at once:
+//
+//   - It has not been registered yet, and so has no cluster.
+//   - It hears that it was given up: an operator has said so.
+//   - This process was linked with the other node's folder before: only a machine that was reverted together with its
+//     memory is refused after that.
+//
+// The last two don't count where the other node has an older copy itself, such as one that has gone on alone.
 func (n *node) judge(r *refusal) error {
 	view := n.router.View()
 	older := view.Image.Broker(r.by.Node).CheckMarks(r.by.Store, r.by.Marks)
