@@ -27,12 +27,19 @@
 //
 // Heartbeats tell what their sender's clock says, for actors.Clocks.
 //
-// Nodes greet each other with a Hello, which has the newest marks of the node's data folder too: the owner sees by them
-// whether it is an older copy, or the process was reverted with its memory (Options.Admit). And a Hello says who leads
-// the cluster's metadata, for who has just come. Nobody links with a node before it has read what its folder knows of
-// the others (HasRead): it could not tell whom to refuse. Who does not fit is told why, and so is the log of both
-// nodes, once a minute. Whoever does not greet gets no byte, with TLS nothing beyond a handshake in which it must prove
-// that it belongs to the cluster: by the cluster's secret, or by the certificate of a node (TLSFromFiles).
+// Nodes greet each other with a Hello. It has the newest marks of the node's data folder, and tells a new node who
+// leads the cluster's metadata. The accepting node checks in this order (accept.go):
+//
+//   - With TLS, the handshake: the caller proves that it has the cluster's secret (TLSFromSecret), or a certificate of
+//     the authority that is fit for servers and clients (TLSFromFiles). Beyond that it gets no byte before it greets.
+//   - With certificates, the host in the greeting: the certificate must be for it, and a node must be expected there. A
+//     caller that fails here is told why, and gets an empty Hello.
+//   - That it has read what its own folder knows of the others (HasRead): before that it could not tell whom to refuse,
+//     and lets only probes in, which ask for a Hello and nothing else.
+//   - The two greetings: node ids, feature levels and cluster ids.
+//   - Options.Admit, by which the owner refuses an older copy of a folder, or a process that was reverted.
+//
+// A node whose greeting is refused is told why, and both nodes log it, once a minute.
 //
 // # Why not gRPC
 //
