@@ -17,15 +17,19 @@
 //	waiting   what a request takes while it waits for records, or for other members of its group
 //	answers   what is read from the store for an answer, until it is written
 //
-// Whoever waits for one stage holds nothing of a later one, so that all get on. Reading and requests have half of
-// queued.max.request.bytes each, and waiting has all of it once more. Nobody waits for the latter: beyond it a fetch is
-// answered at once with what there is, unless it is small and its connection has few others.
+// A request that waits for one stage holds nothing of a later one, so that all get on. Reading and requests have half
+// of queued.max.request.bytes each, and waiting has all of it once more; the limit of answers comes with api.Env. A
+// request waits for reading credits only before its first buffer, which then grows even beyond the limit. No request
+// waits for waiting credits: without them a fetch is answered at once with what there is, unless it is small and its
+// connection has few others.
 //
-// A small request, of at most 64 KiB that name no more than about a thousand things, waits for no other connection: to
-// read it takes no credits, and while there are none for requests each connection may still have 64 KiB of them. While
-// there is none left to read or to answer, all connections are cut that hold some and have not got on for a while:
-// those with a request that does not come, or with answers that are not read, or with either at a trickle. Whoever has
-// next to nothing of the answers' memory is left alone.
+// A small request, of at most 64 KiB that name no more than about a thousand things, waits for no other connection. To
+// read it takes no credits. While there are none for requests, each connection may still have one small request served,
+// and further ones while it holds less than 64 KiB.
+//
+// While the credits for reading or for answers are used up, the listener cuts every connection that holds some of them
+// and has stalled (Listener.cutStalled): its client sends the request, or reads the answers, at a trickle or not at
+// all. A connection that holds next to nothing of the answers' memory is left alone.
 //
 // A frame that can't be understood ends the connection with one line in the log that says why, and so does a client
 // that shuts down its side: what came before is answered first. A panic while a request is served, or read, ends that
