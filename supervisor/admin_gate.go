@@ -11,11 +11,12 @@ import (
 
 // gate decides who is answered at a node's admin port, where nobody logs in.
 //
-// A browser lets a web page read from its own origin, which is a name and not a machine. Whose page it is can have that
-// name mean 127.0.0.1 a moment later, and the page reads, and posts to, whatever listens there (DNS rebinding). The
-// request has the name as its Host. An IP address can't be made to mean another one, and who owns the names of this
-// machine is known. Vite and others decide alike (server.allowedHosts; GHSA-vg6x-rcgg-rjx6). A page also sends requests
-// whose answers it can't read, such as for an image; browsers mark these (Sec-Fetch-Site, W3C Fetch Metadata).
+// A browser lets a web page read from its own origin, which is a name and not a machine. The page's owner can point
+// that name at 127.0.0.1 a moment later, and the page reads, and posts to, whatever listens there (DNS rebinding). The
+// request has the name as its Host. So the gate lets in only hosts that a stranger can't point anywhere: IP addresses,
+// this machine's names, and admin.hosts. Vite and others decide alike (server.allowedHosts; GHSA-vg6x-rcgg-rjx6). A
+// page also sends requests whose answers it can't read, such as for an image; browsers mark these (Sec-Fetch-Site, W3C
+// Fetch Metadata).
 type gate struct {
 	local bool // only this machine reaches the port
 	names []string

@@ -1,8 +1,11 @@
 // Package supervisor puts a node together: settings, the store, the links with other nodes and their certificates, the
 // tree of actors (actors/cluster), the listeners, the metrics and the admin port.
 //
-// Whoever watches the node asks at the admin port (admin.go), which answers those that its gate lets in
-// (admin_gate.go). What changes something, or costs much, is only at the socket in the data folder (admin_socket.go).
+// A reader who is new here begins with 'Follow one record' (record.go).
+//
+// The admin port (admin.go) has no login. It serves health and metrics to everybody. It serves the tree of actors only
+// where it listens on the loopback, and not to the web pages of other sites (admin_gate.go). Recovery and profiles are
+// only at the Unix socket in the data folder (admin_socket.go).
 //
 // # Start, end and failures
 //

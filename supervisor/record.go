@@ -3,7 +3,7 @@
 // A Produce with acks=all, from the socket to the disk and back. Each line names a folder and a function; » says that
 // it runs in another goroutine, or in another actor, than the line above.
 //
-//	actors/session       conn.readAll           reads a frame; memory for it is taken first, of credits
+//	actors/session       conn.readRequest       reads a frame, and takes credits for it before it is decoded
 //	actors/api           Decoder.Decode         parses the request, and checks its batches
 //	actors/session     » session.serve          keeps the answers of the connection in the order of the requests
 //	actors/api           Calls.Serve            looks up the view of the cluster, and calls the handler of the API
@@ -40,6 +40,15 @@
 //	partition/group      Group.commit           checks the member, and returns a record and an answer
 //	actors/coordinator » coordinator.propose    keeps the answer, and asks the replica: partition.AppendRows
 //	actors/coordinator » coordinator.settle     gives the answer once the record is committed
+//
+// An OffsetFetch takes the same way to key.handle. Its answer has no record, and so needs proof of leadership:
+//
+//	partition/group      offsets.fetch          answers from memory
+//	actors/coordinator » coordinator.park       keeps the answer until the group's earlier records are applied
+//	actors/coordinator   coordinator.beginProof asks the replica, for all answers that wait: partition.ListOffsets
+//	partition          » Partition.confirmReads wakes the leader, and begins a ReadIndex round of raft
+//	partition            Partition.confirmed    answers once a majority has answered the round's heartbeats
+//	actors/coordinator » coordinator.endProof   gives the answers, or NOT_COORDINATOR
 //
 // An election begins where links do. Node 1 leads a partition that sleeps, and its link with node 2 is cut:
 //
