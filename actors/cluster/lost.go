@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -25,7 +27,10 @@ import (
 // A LostPartition has a replica on this node, and no leader can be elected by the replicas that are there.
 type LostPartition struct {
 	Partition string `json:"partition"`
-	Replica   uint64 `json:"replica"` // the raft id of the one on this node
+	// Topic is the name that stands for all lost partitions of the topic. It is empty where the topic's name is also
+	// that of another topic's partition, such as orders-3.
+	Topic   string `json:"topic,omitempty"`
+	Replica uint64 `json:"replica"` // the raft id of the one on this node
 	// Records from LogStart to LogEnd are in this node's log; those below HighWatermark are known to have been
 	// committed.
 	LogStart      int64 `json:"log_start"`
@@ -171,7 +176,8 @@ func (r *Operator) Lost(ctx context.Context) ([]*LostPartition, error) {
 	var out []*LostPartition
 	for i, h := range leaderless {
 		l := &LostPartition{
-			Partition: h.name.String(), Replica: mine[i].RaftID, term: mine[i].Term, number: h.number,
+			Partition: h.name.String(), Topic: unambiguous(view.Image, h.name.Topic),
+			Replica: mine[i].RaftID, term: mine[i].Term, number: h.number,
 			LogStart: int64(mine[i].LogStart), HighWatermark: int64(mine[i].HighWatermark),
 			LogEnd: int64(mine[i].LogEnd), Empty: mine[i].Last == 0,
 			GivenUp: h.members.IsGivenUp(mine[i].RaftID, mine[i].Since),
@@ -206,6 +212,19 @@ func (r *Operator) Lost(ctx context.Context) ([]*LostPartition, error) {
 		return out, r.areGone(ctx, held)
 	}
 	return nil, nil
+}
+
+// unambiguous returns a topic's name, or nothing where a partition has the same name. An operator who means that
+// partition must not give up the topic's replicas, whether or not the partition is lost.
+func unambiguous(image *metadata.Image, topic string) string {
+	if cut := strings.LastIndexByte(topic, '-'); cut >= 0 {
+		index, _ := strconv.ParseInt(topic[cut+1:], 10, 32)
+		tp := kafka.TopicPartition{Topic: topic[:cut], Partition: int32(index)}
+		if tp.String() == topic && (image.Partition(tp) != nil || tp.Topic == metadata.MetadataTopic) {
+			return ""
+		}
+	}
+	return topic
 }
 
 // elsewhere names the node on which the metadata is to be recovered, of which this one has no replica.

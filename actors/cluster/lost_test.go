@@ -159,9 +159,15 @@ func TestGoneReplicasAreInOrder(t *testing.T) {
 
 // A topic's name stands for all its partitions that are lost. One that is a partition's as well stands for that alone.
 func TestNamesOfWhatIsLost(t *testing.T) {
+	image, err := metadata.NewImage().Apply([]partition.KeyValue{{
+		Key: []byte("topic/orders"), Value: []byte(`{"partitions": [{}, {}, {}, {}]}`),
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
 	var lost []*LostPartition
-	for _, name := range []string{"orders-3-0", "orders-2", "orders-3"} {
-		lost = append(lost, &LostPartition{Partition: name})
+	for _, name := range []string{"orders-3-0", "orders-2", "orders-3", "orders-1-0", "orders-4-0"} {
+		lost = append(lost, &LostPartition{Partition: name, Topic: unambiguous(image, name[:len(name)-2])})
 	}
 	for _, test := range []struct {
 		names   string
@@ -169,10 +175,12 @@ func TestNamesOfWhatIsLost(t *testing.T) {
 		unknown []string
 	}{
 		{"orders-2", lost[1:2], nil},
-		{"orders", lost[1:], nil},
-		{"orders-3", lost[2:], nil},
+		{"orders", lost[1:3], nil},
+		{"orders-3", lost[2:3], nil},
+		{"orders-1", nil, []string{"orders-1"}}, // a partition that is not lost
+		{"orders-4", lost[4:], nil},             // there is no such partition
 		{"orders-3-0", lost[:1], nil},
-		{"order orders-3 orders orders-2 orders-9", lost[1:], []string{"order", "orders-9"}},
+		{"order orders-3 orders orders-2 orders-9", lost[1:3], []string{"order", "orders-9"}},
 	} {
 		named, unknown := Named(lost, strings.Fields(test.names))
 		if !slices.Equal(named, test.named) || !slices.Equal(unknown, test.unknown) {

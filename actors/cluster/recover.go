@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -92,10 +91,9 @@ var (
 func Named(lost []*LostPartition, names []string) (named []*LostPartition, unknown []string) {
 	by := map[string][]*LostPartition{}
 	for _, l := range lost {
-		topic := l.Partition[:strings.LastIndexByte(l.Partition, '-')]
-		by[topic] = append(by[topic], l)
-	}
-	for _, l := range lost {
+		if l.Topic != "" {
+			by[l.Topic] = append(by[l.Topic], l)
+		}
 		by[l.Partition] = []*LostPartition{l}
 	}
 	isNamed := map[*LostPartition]bool{}
