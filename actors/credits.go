@@ -64,6 +64,17 @@ func (c *Credits) Await(n int, over <-chan struct{}) bool {
 	return false
 }
 
+// TryTake takes n bytes if any are left, and tells whether it did.
+func (c *Credits) TryTake(n int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.isShort() {
+		return false
+	}
+	c.used += int64(n)
+	return true
+}
+
 // Take takes n bytes at once.
 func (c *Credits) Take(n int) {
 	c.mu.Lock()

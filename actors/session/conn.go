@@ -50,9 +50,9 @@ type conn struct {
 	closing  bool // after what is in out
 	over     bool // nothing is counted any more
 	reason   string
-	// What it holds of the node's memory: credits for the request that is read, for those that are served, for those
-	// that wait for other clients, and for answers that are not written.
-	reading, serving, waiting, unsent int
+	// What it holds of the node's memory: credits of both kinds for the request that is read, for those that are
+	// served, for those that wait for other clients, and for answers that are not written.
+	reading, finishing, serving, waiting, unsent int
 	// Since when the request that is read, and the answers, are not getting on, and how much of the latter was written
 	// since. And since when no byte of them was.
 	slow, slowAnswers time.Time
@@ -296,7 +296,7 @@ func (c *conn) readRequest(decoder *api.Decoder, in *bufio.Reader, length, prove
 	}
 	borrow := func(int) bool { return true }
 	if length > smallBytes {
-		borrow = c.borrow
+		borrow = func(n int) bool { return c.borrow(n, length) }
 		defer c.release()
 	}
 	c.inFrame = true
@@ -321,20 +321,30 @@ func (c *conn) readRequest(decoder *api.Decoder, in *bufio.Reader, length, prove
 	return nil
 }
 
-// borrow takes memory for the request that is read. It waits before the first of it and not in the midst: half a
-// request can't wait for another half.
-func (c *conn) borrow(n int) bool {
-	if c.reading > 0 {
-		c.l.reading.Take(n)
-	} else {
+// borrow takes memory for n more bytes of the request that is read, which has length bytes in all. Half a request must
+// not wait for another half. So a request waits for reading credits only while it has none. Where these run out later
+// it waits for finishing credits, for all that it still lacks. It returns false where the connection is over.
+func (c *conn) borrow(n, length int) bool {
+	held := &c.reading
+	switch {
+	case c.finishing > 0:
+		return true
+	case c.reading == 0:
 		if !c.l.reading.Await(n, c.ended) {
+			return false
+		}
+		c.progress(c.l.now())
+	case !c.l.reading.TryTake(n):
+		// This wait counts as a stall. Otherwise clients that send no more would be found one after the other.
+		held, n = &c.finishing, length-c.reading
+		if !c.l.finishing.Await(n, c.ended) {
 			return false
 		}
 		c.progress(c.l.now())
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.reading += n
+	*held += n
 	return true
 }
 
@@ -343,10 +353,11 @@ func (c *conn) release() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.l.reading.Give(c.reading)
-	c.reading = 0
+	c.l.finishing.Give(c.finishing)
+	c.reading, c.finishing = 0, 0
 }
 
-// A client is getting on where one part in progressShare of what it holds moves within notGettingOn, and of a request
+// A client is getting on where one part in progressShare of what it holds moves within stalledAfter, and of a request
 // progressBytes at least. One that moved a few bytes now and then could hold all there is for hours. Whoever needs more
 // than 80 s for all of it gives up by itself: librdkafka after 60 s (socket.timeout.ms), Java's clients after 30
 // (request.timeout.ms).
@@ -357,7 +368,8 @@ const (
 
 // came notes that bytes of a request were read.
 func (c *conn) came(n int) {
-	if c.fresh += n; c.fresh >= max(progressBytes, c.reading/progressShare) { // which changes in this goroutine alone
+	held := c.reading + c.finishing // which change in this goroutine alone
+	if c.fresh += n; c.fresh >= max(progressBytes, held/progressShare) {
 		c.progress(c.l.now())
 	}
 }
@@ -396,7 +408,7 @@ func (c *conn) stalled(now time.Time, patience time.Duration) (reading, unsent i
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.slow.IsZero() && now.Sub(c.slow) > patience {
-		reading = c.reading
+		reading = c.reading + c.finishing
 	}
 	if now.Sub(c.slowAnswers) > patience {
 		unsent = c.unsent

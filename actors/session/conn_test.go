@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -168,7 +169,7 @@ func TestStalledAreCut(t *testing.T) {
 	l.mu.Lock()
 	for c := range l.conns { // time goes by for those that hold something
 		c.mu.Lock()
-		c.slow = c.slow.Add(-2 * notGettingOn)
+		c.slow = c.slow.Add(-2 * stalledAfter)
 		c.mu.Unlock()
 	}
 	l.cutStalled(l.now())
@@ -182,6 +183,79 @@ func TestStalledAreCut(t *testing.T) {
 	ask(t, idle, kmsg.NewPtrApiVersionsRequest())
 }
 
+// Requests that have all begun with a small buffer don't all grow at once, and each is read in the end.
+func TestGrowingRequestsAreBounded(t *testing.T) {
+	l := testListener(t)
+	l.relieving = true // so that nobody is cut on a slow machine
+	const clients, size = 40, 500_000
+	frame := kmsg.NewRequestFormatter().AppendRequest(nil, joining(size), 1)
+	waits := make(chan struct{}, 2*clients)
+	l.requests.OnShort(func() { waits <- struct{}{} })
+	l.finishing.OnShort(func() { waits <- struct{}{} })
+	l.requests.Take(1 << 20) // what is whole keeps its buffer
+	var conns []net.Conn
+	for range clients {
+		c := dial(t, l)
+		if _, err := c.Write(frame[:5]); err != nil {
+			t.Fatal(err)
+		}
+		conns = append(conns, c)
+	}
+	for l.reading.Used() < clients*leastBytes {
+		time.Sleep(time.Millisecond)
+	}
+	var answered sync.WaitGroup
+	for _, c := range conns {
+		answered.Go(func() {
+			_, err := c.Write(frame[5:])
+			if _, read := c.Read(make([]byte, 1)); err != nil || read != nil {
+				t.Errorf("a request is not answered: %v, %v", err, read)
+			}
+		})
+	}
+	for range clients {
+		<-waits
+	}
+	if used := l.reading.Used() + l.finishing.Used(); used > l.o.QueuedBytesMax+2*size {
+		t.Errorf("requests that are read take %d bytes", used)
+	}
+	l.requests.Give(1 << 20)
+	answered.Wait()
+	if used := l.reading.Used() + l.finishing.Used(); used != 0 {
+		t.Errorf("%d bytes were not given back", used)
+	}
+}
+
+// Requests that wait for the rest of their buffers are cut together with the one that stalls in front of them. One
+// after the other each would keep all large requests waiting for as long again.
+func TestUnfinishedAreCutAtOnce(t *testing.T) {
+	l := testListener(t)
+	l.relieving = true
+	waits, over := make(chan struct{}), make(chan bool)
+	l.finishing.OnShort(func() { close(waits) })
+	var conns []*conn
+	for range 2 {
+		client, server := net.Pipe()
+		defer client.Close()
+		c := newConn(l, server)
+		c.borrow(leastBytes, 1<<20)
+		conns = append(conns, c)
+	}
+	l.reading.Take(1 << 20)
+	conns[0].borrow(leastBytes, 1<<20)
+	go func() { over <- !conns[1].borrow(leastBytes, 1<<20) }()
+	<-waits
+	l.reading.Give(1 << 20)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.conns = map[*conn]struct{}{conns[0]: {}, conns[1]: {}}
+	l.cutStalled(l.now().Add(2 * stalledAfter))
+	clear(l.conns)
+	if !conns[0].closing || !conns[1].closing || !<-over {
+		t.Error("a connection that holds half a request is left")
+	}
+}
+
 // Who moves a few bytes now and then, of much that it holds, is not getting on.
 func TestTricklesAreStalls(t *testing.T) {
 	l := testListener(t)
@@ -190,17 +264,17 @@ func TestTricklesAreStalls(t *testing.T) {
 	defer server.Close()
 	c := newConn(l, server)
 	const held = 16 << 20
-	c.borrow(held)
+	c.borrow(held, held)
 	c.Answered(&api.Request{API: &api.API{Key: kmsg.Metadata}}, [][]byte{make([]byte, held)})
 	for _, moved := range []struct {
 		bytes int
 		holds int
 	}{{progressBytes, held}, {held / progressShare, 0}} {
-		before := l.now().Add(-2 * notGettingOn)
+		before := l.now().Add(-2 * stalledAfter)
 		c.slow, c.slowAnswers = before, before
 		c.came(moved.bytes)
 		c.went(moved.bytes, l.now())
-		if reading, unsent := c.stalled(l.now(), notGettingOn); reading != moved.holds || unsent != moved.holds {
+		if reading, unsent := c.stalled(l.now(), stalledAfter); reading != moved.holds || unsent != moved.holds {
 			t.Errorf("%d bytes have moved: it is stalled with %d of a request and %d of answers, want %d",
 				moved.bytes, reading, unsent, moved.holds)
 		}
@@ -218,19 +292,19 @@ func TestThinLinesGetOn(t *testing.T) {
 	defer server.Close()
 	c := newConn(l, server)
 	const held, seconds = 48 << 20, 60 // socket.timeout.ms of librdkafka
-	c.borrow(held)
+	c.borrow(held, held)
 	c.Answered(&api.Request{API: &api.API{Key: kmsg.Fetch}}, [][]byte{make([]byte, held)})
 	now := l.now()
 	for range seconds {
 		now = now.Add(time.Second)
 		c.went(held/seconds, now)
-		if _, unsent := c.stalled(now, notGettingOn); unsent > 0 {
+		if _, unsent := c.stalled(now, stalledAfter); unsent > 0 {
 			t.Fatalf("its answer is stalled after %v", time.Until(now))
 		}
 	}
-	c.slow = l.now().Add(-2 * notGettingOn)
-	c.came(held / seconds * int(notGettingOn/time.Second))
-	if reading, _ := c.stalled(l.now(), notGettingOn); reading > 0 {
+	c.slow = l.now().Add(-2 * stalledAfter)
+	c.came(held / seconds * int(stalledAfter/time.Second))
+	if reading, _ := c.stalled(l.now(), stalledAfter); reading > 0 {
 		t.Error("its request is stalled")
 	}
 	c.release()
@@ -254,7 +328,7 @@ func TestWhoHoldsLittleIsNotCut(t *testing.T) {
 		}
 		defer l.ended(c)
 		c.answered(&api.Request{API: &api.API{Key: kmsg.Heartbeat}}, bytesOf(pieces))
-		c.slowAnswers = c.slowAnswers.Add(-2 * notGettingOn) // time goes by
+		c.slowAnswers = c.slowAnswers.Add(-2 * stalledAfter) // time goes by
 		conns[i] = c
 	}
 	l.mu.Lock()
@@ -278,7 +352,7 @@ func TestUnreadAnswersAreCut(t *testing.T) {
 	l.o.Env.System.Root().Send(l.pid, &opened{c, name})
 	c.Answered(&api.Request{API: &api.API{Key: kmsg.Metadata}}, allAnswers)
 	c.mu.Lock()
-	c.slowAnswers = c.slowAnswers.Add(-2 * notGettingOn) // time goes by
+	c.slowAnswers = c.slowAnswers.Add(-2 * stalledAfter) // time goes by
 	c.mu.Unlock()
 	for deadline := time.Now().Add(time.Minute); l.Count() > 0; time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {

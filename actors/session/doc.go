@@ -8,20 +8,20 @@
 // requests of a connection are in flight; their answers leave in the order in which they came.
 //
 // Memory is bounded where it comes in. A reader stops reading when its connection has too many requests or bytes in
-// flight. What the connections take together are credits (actors.Credits) of four kinds, one for each stage:
+// flight. What the connections take together are credits (actors.Credits) of five kinds, one for each stage:
 //
-//	reading   the buffer of a request; it grows as bytes arrive, so that a client that announces much and sends little
-//	          takes little
-//	requests  what a whole request takes until it is answered, or waits for other clients; that is known before it is
-//	          decoded (api.Request.Weight)
-//	waiting   what a request takes while it waits for records, or for other members of its group
-//	answers   what is read from the store for an answer, until it is written
+//	reading    the buffer of a request; it grows as bytes arrive, so that a client that announces much and sends little
+//	           takes little
+//	finishing  all the rest of a buffer that has to grow when there are no reading credits left
+//	requests   what a whole request takes until it is answered, or waits for other clients; that is known before it is
+//	           decoded (api.Request.Weight)
+//	waiting    what a request takes while it waits for records, or for other members of its group
+//	answers    what is read from the store for an answer, until it is written
 //
-// A request that waits for one stage holds nothing of a later one, so that all get on. Reading and requests have half
-// of queued.max.request.bytes each, and waiting has all of it once more; the limit of answers comes with api.Env. A
-// request waits for reading credits only before its first buffer, which then grows even beyond the limit. No request
-// waits for waiting credits: without them a fetch is answered at once with what there is, unless it is small and its
-// connection has few others.
+// A request that waits for one stage holds nothing of that stage or a later one, so that all get on. The first three
+// have half of queued.max.request.bytes each, and waiting has all of it; the limit of answers comes with api.Env. No
+// request waits for waiting credits: without them a fetch is answered at once with what there is, unless it is small
+// and its connection has few others.
 //
 // A small request, of at most 64 KiB that name no more than about a thousand things, waits for no other connection. To
 // read it takes no credits. While there are none for requests, each connection may still have one small request served,
@@ -29,7 +29,8 @@
 //
 // While the credits for reading or for answers are used up, the listener cuts every connection that holds some of them
 // and has stalled (Listener.cutStalled): its client sends the request, or reads the answers, at a trickle or not at
-// all. A connection that holds next to nothing of the answers' memory is left alone.
+// all, or its request has waited as long for finishing credits. A connection that holds next to nothing of the answers'
+// memory is left alone.
 //
 // A frame that can't be understood ends the connection with one line in the log that says why, and so does a client
 // that shuts down its side: what came before is answered first. A panic while a request is served, or read, ends that

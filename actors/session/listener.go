@@ -30,11 +30,12 @@ type Options struct {
 
 // A Listener accepts connections and gives each its session. It is safe for use by many goroutines.
 type Listener struct {
-	o        Options
-	pid      *actor.PID
-	reading  *actors.Credits // of requests that are not small and not whole, or wait to be decoded
-	requests *actors.Credits // of those that are decoded and served
-	waiting  *actors.Credits // of those that wait for other clients
+	o         Options
+	pid       *actor.PID
+	reading   *actors.Credits // of requests that are not small and not whole, or wait to be decoded
+	finishing *actors.Credits // of the rest of those for which reading has run out
+	requests  *actors.Credits // of those that are decoded and served
+	waiting   *actors.Credits // of those that wait for other clients
 
 	mu      sync.Mutex
 	closed  bool
@@ -57,9 +58,10 @@ type opened struct {
 func Listen(parent actor.SpawnerContext, o Options) (*Listener, error) {
 	l := &Listener{o: o, conns: map[*conn]struct{}{}, perHost: map[string]int{}, empty: make(chan struct{})}
 	half := o.QueuedBytesMax >> 1 // and below zero where that is
-	l.reading, l.requests = actors.NewCredits(half), actors.NewCredits(half)
+	l.reading, l.finishing, l.requests = actors.NewCredits(half), actors.NewCredits(half), actors.NewCredits(half)
 	l.waiting = actors.NewCredits(o.QueuedBytesMax)
 	l.reading.OnShort(l.relieveSoon)
+	l.finishing.OnShort(l.relieveSoon)
 	l.answers().OnShort(l.relieveSoon)
 	var err error
 	l.pid, err = o.Env.System.Spawn(parent, actors.Kind{Name: "sessions"}, "sessions",
@@ -74,13 +76,15 @@ func Listen(parent actor.SpawnerContext, o Options) (*Listener, error) {
 // answers are the credits of answers that are read or not written yet.
 func (l *Listener) answers() *actors.Credits { return l.o.Env.Answers }
 
+func (l *Listener) isShortToRead() bool { return l.reading.IsShort() || l.finishing.IsShort() }
+
 func (l *Listener) now() time.Time { return l.o.Env.System.Now() }
 
 // While there is no memory left to read or to answer, all connections that hold some of it and have not got on for a
 // while are cut.
 const (
 	relieveEvery = 250 * time.Millisecond
-	notGettingOn = 5 * time.Second
+	stalledAfter = 5 * time.Second
 )
 
 // relieveSoon is called when there is no memory left to read or to answer.
@@ -96,7 +100,7 @@ func (l *Listener) relieveSoon() {
 func (l *Listener) relieve() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.reading.IsShort() && !l.answers().IsShort() {
+	if !l.isShortToRead() && !l.answers().IsShort() {
 		l.relieving = false
 		return
 	}
@@ -107,12 +111,12 @@ func (l *Listener) relieve() {
 // cutStalled cuts all that hold what others wait for. Whoever has less than half an equal share of what answers take is
 // left alone: that can't be why there is no memory, and may wait for an answer that waits for other clients.
 func (l *Listener) cutStalled(now time.Time) {
-	noReading, noAnswers := l.reading.IsShort(), l.answers().IsShort()
+	noReading, noAnswers := l.isShortToRead(), l.answers().IsShort()
 	share := l.answers().Used() / int64(max(1, len(l.conns)))
 	for c := range l.conns {
-		reading, unsent := c.stalled(now, notGettingOn)
+		reading, unsent := c.stalled(now, stalledAfter)
 		if noReading && reading > 0 {
-			c.cut(fmt.Sprintf("its client sends no more of a request that takes %d bytes, and others wait for memory",
+			c.cut(fmt.Sprintf("a request that takes %d bytes has made no progress, and others wait for memory",
 				reading))
 		}
 		if noAnswers && unsent > 0 && int64(unsent) >= share/2 {
