@@ -83,13 +83,14 @@ type Partition struct {
 }
 
 // An overlay is what only a serving leader has: above all the state that its own proposals, not applied yet, will lead
-// to.
+// to. Partition.begin sets it when the leader has applied an entry of its own epoch, and Partition.lead clears it when
+// that epoch is over.
 type overlay struct {
 	serving   bool
 	epoch     kafka.LeaderEpoch // in which it serves
-	logEnd    kafka.Offset
-	unapplied int64        // bytes of the batches that are proposed and not applied
-	stored    kafka.Offset // what this replica's disk holds, as an end offset
+	logEnd    kafka.Offset      // where the next batch begins. Invariant: highWatermark, stored <= logEnd
+	unapplied int64             // bytes of the batches that are proposed and not applied
+	stored    kafka.Offset      // what this replica's disk holds, as an end offset
 	appending map[kafka.ProducerID]*appending
 	appendMax int64 // the newest log append time, given or proposed
 	active    map[kafka.ProducerID]time.Time
@@ -139,10 +140,15 @@ func (p *Partition) Written(w *LogWrite) {
 	}
 }
 
-// Ready returns the effects of everything since the last call. The caller may keep them.
+// Ready returns the effects of everything since the last call. The caller may keep them. It panics where an invariant
+// of the partition is broken (invariants.go).
+//
+// The order matters. A leader that has stepped down drops its overlay before entries are applied, since these may be
+// another leader's. Reads are answered after that, from all that is committed. Leadership and the checkpoint come last,
+// so that they tell of the whole turn.
 func (p *Partition) Ready(now time.Time) Effects {
 	p.now = now
-	p.begun(now)
+	p.observeAfterWake(now)
 	for {
 		p.confirmReads()
 		ready := p.replica.Ready()
@@ -166,6 +172,9 @@ func (p *Partition) Ready(now time.Time) Effects {
 	if p.observing {
 		p.observing = false
 		p.observe(now)
+	}
+	if p.out.Stopped == nil {
+		p.checkInvariants()
 	}
 	p.tell()
 	p.checkpoint(false)

@@ -142,9 +142,9 @@ func (p *Partition) wakeLeader(m *pb.Message) {
 // isWakeUp tells whether a message is one of wakeLeader. Raft has none that says no to a heartbeat, and never sees it.
 func isWakeUp(m *pb.Message) bool { return m.GetType() == pb.MsgHeartbeatResp && m.GetReject() }
 
-// begun makes what was known when the replica fell asleep what is known now: all replicas on live nodes had everything,
-// and nothing came since.
-func (p *Partition) begun(now time.Time) {
+// observeAfterWake keeps the time for which a leader slept from counting as its followers' lag: all replicas on live
+// nodes had everything, and nothing came since.
+func (p *Partition) observeAfterWake(now time.Time) {
 	if p.woken {
 		p.woken = false
 		p.observe(now)
