@@ -34,7 +34,7 @@
 //
 // An OffsetCommit goes to a machine, and its record then takes the way of a Produce:
 //
-//	actors/api           Request.askGroup       finds the coordinator of the group, and asks it
+//	actors/api           Request.askMachine     finds the coordinator of the group, and asks it
 //	actors/coordinator » coordinator.coordinate makes the actor of the group where there is none
 //	actors/coordinator » key.handle             has the group's machine decide
 //	partition/group      Group.commit           checks the member, and returns a record and an answer

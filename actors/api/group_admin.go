@@ -73,7 +73,7 @@ func describeGroups(r *Request) {
 	response := kmsg.NewPtrDescribeGroupsResponse()
 	response.Groups = make([]kmsg.DescribeGroupsResponseGroup, len(q.Groups))
 	same := slices.Repeat([]any{&group.Describe{}}, len(q.Groups))
-	r.askGroups(groupsAsk{q.Groups, same, func(i int, value any, err error) {
+	r.askMachines(keysAsk{metadata.OffsetsTopic, q.Groups, same, func(i int, value any, err error) {
 		if found, ok := value.(*kmsg.DescribeGroupsResponseGroup); ok {
 			response.Groups[i] = *found
 		} else if err != nil {
@@ -116,7 +116,7 @@ func deleteGroups(r *Request) {
 		response.Groups[i].Group = id
 	}
 	same := slices.Repeat([]any{&group.Delete{}}, len(q.Groups))
-	r.askGroups(groupsAsk{q.Groups, same, func(i int, _ any, err error) {
+	r.askMachines(keysAsk{metadata.OffsetsTopic, q.Groups, same, func(i int, _ any, err error) {
 		response.Groups[i].ErrorCode = r.errCode(err)
 	}}, func() { r.respond(response) })
 }

@@ -91,7 +91,7 @@ func offsetFetch(r *Request) {
 		groups[i] = g.Group
 		bodies[i], told[i] = offsetsOf(r, g)
 	}
-	r.askGroups(groupsAsk{groups, bodies, func(i int, value any, err error) {
+	r.askMachines(keysAsk{metadata.OffsetsTopic, groups, bodies, func(i int, value any, err error) {
 		response.Groups[i] = told[i](value, err)
 	}}, func() {
 		if r.Version < 8 {

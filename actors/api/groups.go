@@ -2,128 +2,17 @@ package api
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/actors/messages"
-	"troupe/actors/topology"
-	"troupe/partition"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 )
 
-// errNoCoordinator is the answer for a group that nobody coordinates at the moment. To Kafka's brokers that is nothing
-// special: another one coordinates the group. KafkaJS joins again at this error, and fails at
-// COORDINATOR_NOT_AVAILABLE, which is an answer to FindCoordinator only.
-var errNoCoordinator = kafka.Errorf(kerr.NotCoordinator, "nobody coordinates the group at the moment")
-
-// groupCoordinator returns who coordinates a group, and can be asked now. An error is what the client is told.
-func (r *Request) groupCoordinator(group string) (messages.Leader, error) {
-	if r.timedOut {
-		return messages.Leader{}, kerr.RequestTimedOut
-	}
-	switch _, l, ok := r.view.CoordinatorOf(metadata.OffsetsTopic, group); {
-	case !ok || l.Coordinator == nil:
-		return l, errNoCoordinator
-	case l.Broker != r.env.Broker && r.env.Single == nil:
-		return l, kerr.NotCoordinator
-	default:
-		return l, nil
-	}
-}
-
-// askGroup asks the machine of a group. Where nobody coordinates the group, or there is no answer in time, done gets an
-// error.
+// askGroup asks the machine of a group.
 func (r *Request) askGroup(group string, body any, done func(value any, err error)) {
-	l, err := r.groupCoordinator(group)
-	r.askUnless(err, l.Coordinator, func(to messages.ReplyTo) any { return r.coordinate(group, body, to) }, done)
-}
-
-// coordinate is the message that asks a machine.
-func (r *Request) coordinate(key string, body any, to messages.ReplyTo) *messages.Coordinate {
-	return &messages.Coordinate{
-		Key: key, Body: body, ClientID: r.ClientID, ClientHost: r.ClientHost, Broker: r.env.Broker, Reply: to,
-	}
-}
-
-// groupsAtOnce is how many groups a request asks about before it waits for their coordinators. It may name tens of
-// thousands, which need not exist: all at once they would keep every coordinator busy, and other clients would wait for
-// a core.
-const groupsAtOnce = 1000
-
-// A groupsAsk is what a request asks about many groups. A group's place stands for it.
-type groupsAsk struct {
-	groups []string
-	bodies []any // what each is asked
-	// answered is told what each answers. It may not hear of those that answer nil.
-	answered func(i int, value any, err error)
-}
-
-// askGroups asks the machines of many groups and calls done once all are answered. Groups with one coordinator are
-// asked together. Each has its own answer, as from askGroup.
-func (r *Request) askGroups(q groupsAsk, done func()) {
-	together := make([][]int, 1) // where there is no topic nobody coordinates any
-	if t := r.image().Topic(metadata.OffsetsTopic); t != nil {
-		together = make([][]int, len(t.Partitions))
-	}
-	for i, id := range q.groups {
-		partition := topology.PartitionFor(id, len(together))
-		together[partition] = append(together[partition], i)
-	}
-	together = slices.DeleteFunc(together, func(some []int) bool { return len(some) == 0 })
-	var askSome func()
-	askSome = func() {
-		if len(together) == 0 {
-			done()
-			return
-		}
-		for asked := 0; len(together) > 0 && asked < groupsAtOnce; together = together[1:] {
-			r.askCoordinator(q, together[0])
-			asked += len(together[0])
-		}
-		r.whenAnswered(askSome)
-	}
-	askSome()
-}
-
-// askCoordinator asks the machines of groups that have one coordinator. One message is enough where that is on this
-// node.
-func (r *Request) askCoordinator(q groupsAsk, some []int) {
-	l, err := r.groupCoordinator(q.groups[some[0]])
-	switch {
-	case err != nil:
-		for _, i := range some {
-			q.answered(i, nil, err)
-		}
-		return
-	case len(some) == 1 || l.Broker != r.env.Broker:
-		for _, i := range some {
-			r.askGroup(q.groups[i], q.bodies[i], func(value any, err error) { q.answered(i, value, err) })
-		}
-		return
-	}
-	many := &messages.CoordinateMany{
-		Keys: make([]string, len(some)), Bodies: make([]any, len(some)),
-		Each: *r.coordinate("", nil, messages.ReplyTo{}),
-	}
-	for n, i := range some {
-		many.Keys[n], many.Bodies[n] = q.groups[i], q.bodies[i]
-	}
-	r.ask(l.Coordinator, func(to messages.ReplyTo) any {
-		many.Reply = to
-		return many
-	}, func(value any, err error) {
-		replies, _ := value.([]partition.Reply)
-		for n, i := range some {
-			if err != nil {
-				q.answered(i, nil, err)
-			} else if a := &replies[n]; a.Response != nil || a.Err != nil {
-				q.answered(i, a.Response, a.Err)
-			}
-		}
-	})
+	r.askMachine(metadata.OffsetsTopic, group, body, done)
 }
 
 // relay answers a request as the machine of its group does. Where there is no answer in time, the response goes as it

@@ -322,7 +322,7 @@ func (b *bench) answerGroups(err *kerr.Error) int {
 
 // A request that names many groups leaves room for others: it keeps few coordinators busy at once, wherever they are.
 func TestManyGroups(t *testing.T) {
-	const n, partitions = 3 * groupsAtOnce, 6
+	const n, partitions = 3 * keysAtOnce, 6
 	for name, c := range manyGroups(n) {
 		for _, elsewhere := range []bool{false, true} {
 			b := newCoordinatorsBench(t, partitions)
@@ -366,7 +366,7 @@ func TestNoCoordinators(t *testing.T) {
 
 // Coordinators that say nothing keep a request waiting once, not for each part of its groups.
 func TestManyGroupsWithoutAnswers(t *testing.T) {
-	for name, c := range manyGroups(3 * groupsAtOnce) {
+	for name, c := range manyGroups(3 * keysAtOnce) {
 		b := newCoordinatorsBench(t, 6)
 		r := b.send(c.q)
 		b.asked = nil
@@ -376,7 +376,7 @@ func TestManyGroupsWithoutAnswers(t *testing.T) {
 		}
 		_, codes := c.read(response[kmsg.Response](b, r))
 		n, want := len(codes), []int16{kerr.RequestTimedOut.Code}
-		if codes = slices.Compact(codes); n != 3*groupsAtOnce || !slices.Equal(codes, want) {
+		if codes = slices.Compact(codes); n != 3*keysAtOnce || !slices.Equal(codes, want) {
 			t.Errorf("%s: %d groups have the codes %v", name, n, codes)
 		}
 	}

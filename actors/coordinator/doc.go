@@ -32,7 +32,7 @@
 //
 // To add a kind of machine takes a package with the machine, a Kind in the table of the node (actors/cluster,
 // Machines), and rows for what other nodes ask it (actors/wire, values). partition/machinetest is such a package, and
-// TestMachineOfOneRow in supervisor/sim adds its row.
+// TestMachineOfOneRow in supervisor/sim adds its row. A handler of actors/api asks any kind with Request.askMachine.
 //
 // Whoever has a request answers it: the actor of the key from when it comes there until the machine has answered, then
 // the coordinator. Each sends away who still waits when it ends, and so does the mailbox of an actor that has ended. A
