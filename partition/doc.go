@@ -28,7 +28,7 @@
 // an example of one that needs proof of leadership. What else it takes is told by actors/messages.
 //
 // The package also declares what it needs of its surroundings: Store, what keeps partitions on disk
-// (partition/logstore), and Machine, the state machine of one key of an internal partition (partition/metadata,
+// (partition/logstore), and Machine, the state machine of one key of an internal partition (partition/controller,
 // partition/group; partition/machinetest is a small example).
 //
 // # Non-obvious

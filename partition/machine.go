@@ -5,16 +5,12 @@ import (
 	"time"
 
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // A Ticket names whoever asked. It means nothing to a machine or a partition, which only hand it back; the
 // actor around them knows the address behind it.
 type Ticket uint64
-
-// A KeyValue is a record of an internal partition. A nil Value deletes the key's row.
-type KeyValue struct {
-	Key, Value []byte
-}
 
 // A Reply is the answer to a ticket: a response, or an error that kafka.Code turns into the protocol's code.
 type Reply struct {
@@ -34,7 +30,7 @@ type Reply struct {
 // The asks leave like replies. One that the machine needs an answer to, whatever happens, is recorded: Restore asks
 // again.
 type Outcome struct {
-	Records []KeyValue
+	Records []record.KeyValue
 	Replies []Reply
 	Asks    []Ask
 }
@@ -61,7 +57,7 @@ type Machine interface {
 	// Deadlines start anew at now: a new leader gives every member its whole session timeout.
 	// Its outcome may hold records, such as those that end a rebalance which the old leader did not finish.
 	// After an error the machine can't be used, unless that is UnreadableRows.
-	Restore(now time.Time, rows []KeyValue) (Outcome, error)
+	Restore(now time.Time, rows []record.KeyValue) (Outcome, error)
 	// Handle serves one request. What it can't answer yet it remembers by its ticket.
 	Handle(now time.Time, r *Request) Outcome
 	// Answered takes the answer to what the machine has asked, once for each Ask, or REQUEST_TIMED_OUT. What an earlier

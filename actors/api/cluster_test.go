@@ -19,8 +19,8 @@ import (
 // "spread" of six partitions: the preferred leader of the first leads it, that of the others (2, 3, 4, 2, 2) does not.
 func newClusterBench(t *testing.T, change func(*Options)) *bench {
 	b := newBench(t, change)
-	row := func(key, value string) partition.KeyValue {
-		return partition.KeyValue{Key: []byte(key), Value: []byte(value)}
+	row := func(key, value string) record.KeyValue {
+		return record.KeyValue{Key: []byte(key), Value: []byte(value)}
 	}
 	partitions := ""
 	for i, replicas := range []string{"1,2,3", "2,1,3", "3,1,2", "4,1,2", "2,1,3", "2,1,3"} {
@@ -30,7 +30,7 @@ func newClusterBench(t *testing.T, change func(*Options)) *bench {
 			`,{"number":%d,"replicas":[{"broker":%d,"raft":1},{"broker":%d,"raft":2},{"broker":%d,"raft":3}],"founders":3}`, 100+i, ids[0], ids[1], ids[2],
 		)
 	}
-	view, err := b.env.Router.View().WithMetadata([]partition.KeyValue{
+	view, err := b.env.Router.View().WithMetadata([]record.KeyValue{
 		row("broker/1", `{"store":"a","raft":1,"link":"127.0.0.1:7101","host":"one","port":9092}`),
 		row("broker/2", `{"store":"AQIDBAUGBwgJCgsMDQ4PEA","raft":2,"link":"127.0.0.1:7102","host":"two","port":9092}`),
 		row("broker/3", `{"store":"c","raft":3,"host":"three","port":9092}`),
@@ -393,7 +393,7 @@ func TestFencedLeadersAreFound(t *testing.T) {
 	b := newClusterBench(t, nil)
 	ask := func(row string) (brokers []int32, leader *kmsg.ProduceResponse) {
 		t.Helper()
-		view, err := b.env.Router.View().WithMetadata([]partition.KeyValue{
+		view, err := b.env.Router.View().WithMetadata([]record.KeyValue{
 			{Key: []byte("broker/4"), Value: []byte(row)},
 		},
 			false, b.env.Router.View().Upto+1)

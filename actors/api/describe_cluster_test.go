@@ -7,13 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/actors/topology"
-	"troupe/partition"
+	"troupe/partition/record"
 )
 
 // Clients are not sent to a fenced broker, or to one that is not there; who asks for them is told of them.
 func TestFencedBrokers(t *testing.T) {
 	b := newBench(t, nil)
-	image, err := b.env.Router.View().Image.Apply([]partition.KeyValue{
+	image, err := b.env.Router.View().Image.Apply([]record.KeyValue{
 		{Key: []byte("broker/2"), Value: []byte(`{"store":"b","fenced":true,"host":"there","port":9093}`)},
 		{Key: []byte("broker/3"), Value: []byte(`{"store":"c","host":"gone","port":9094}`)},
 		{Key: []byte("broker/4"), Value: []byte(`{"store":"d","host":"yonder","port":9095}`)},
@@ -50,7 +50,7 @@ func TestFencedBrokers(t *testing.T) {
 // A node that is cut off from the others sends its clients to them.
 func TestBrokersOfAMinority(t *testing.T) {
 	b := newBench(t, nil)
-	image, err := b.env.Router.View().Image.Apply([]partition.KeyValue{
+	image, err := b.env.Router.View().Image.Apply([]record.KeyValue{
 		{Key: []byte("broker/2"), Value: []byte(`{"store":"b","host":"there","port":9093}`)},
 		{Key: []byte("broker/3"), Value: []byte(`{"store":"c","host":"gone","port":9094}`)},
 	})

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/actors/coordinator"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 )
@@ -30,7 +31,7 @@ func findCoordinator(r *Request) {
 		respondCoordinators(r, q, keys)
 		return
 	}
-	create := &metadata.CreateInternalTopic{
+	create := &controller.CreateInternalTopic{
 		Topic: kind.Topic, Partitions: kind.Partitions, ReplicationFactor: kind.ReplicationFactor,
 	}
 	r.askController(create, func(value any, err error) {

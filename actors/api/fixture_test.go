@@ -12,6 +12,7 @@ import (
 	"troupe/actors/messages"
 	"troupe/actors/topology"
 	"troupe/partition"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 	"troupe/partition/record"
@@ -36,10 +37,10 @@ func newBench(t *testing.T, change func(*Options)) *bench {
 	b := &bench{t: t, st: actors.NewStepper(1, epoch), served: map[*Request]*[][]byte{}}
 	system := actors.NewSystem(actors.Options{Incarnation: 1, Stepper: b.st, Rand: b.st.Rand()})
 	router := topology.NewRouter()
-	controller := metadata.NewController(metadata.ControllerOptions{
+	c := controller.New(controller.Options{
 		ClusterID: "the cluster", DefaultPartitions: 3, DefaultReplicationFactor: 1, DeleteTopics: true,
 	})
-	out, err := controller.Restore(epoch, nil)
+	out, err := c.Restore(epoch, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,10 +50,10 @@ func newBench(t *testing.T, change func(*Options)) *bench {
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "orders", 3, 1
 	create.Topics = append(create.Topics, topic)
 	for _, body := range []any{
-		&metadata.RegisterBroker{Broker: metadata.Broker{ID: 1, StoreID: "a", RaftID: 1, Host: "here", Port: 9092}},
+		&controller.RegisterBroker{Broker: metadata.Broker{ID: 1, StoreID: "a", RaftID: 1, Host: "here", Port: 9092}},
 		create,
 	} {
-		rows = append(rows, controller.Handle(epoch, &partition.Request{Body: body, Nonce: [16]byte{1, 2}}).Records...)
+		rows = append(rows, c.Handle(epoch, &partition.Request{Body: body, Nonce: [16]byte{1, 2}}).Records...)
 	}
 	image, err := topology.NewRouter().View().Image.Apply(rows)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"troupe/actors/messages"
 	"troupe/actors/topology"
 	"troupe/partition"
+	"troupe/partition/controller"
 	"troupe/partition/group"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
@@ -25,10 +26,10 @@ func newGroupBench(t *testing.T) *bench { return newCoordinatorsBench(t, 1) }
 // coordinators.
 func newCoordinatorsBench(t *testing.T, partitions int32) *bench {
 	b := newBench(t, nil)
-	controller := metadata.NewController(metadata.ControllerOptions{
+	c := controller.New(controller.Options{
 		ClusterID: "the cluster", DefaultPartitions: 1, DefaultReplicationFactor: 1,
 	})
-	out, err := controller.Restore(epoch, nil)
+	out, err := c.Restore(epoch, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,12 +39,12 @@ func newCoordinatorsBench(t *testing.T, partitions int32) *bench {
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "orders", 3, 1
 	create.Topics = append(create.Topics, topic)
 	for _, body := range []any{
-		&metadata.RegisterBroker{Broker: metadata.Broker{ID: 1, StoreID: "a", RaftID: 1, Host: "here", Port: 9092}},
+		&controller.RegisterBroker{Broker: metadata.Broker{ID: 1, StoreID: "a", RaftID: 1, Host: "here", Port: 9092}},
 		create,
-		&metadata.CreateInternalTopic{Topic: metadata.OffsetsTopic, Partitions: partitions, ReplicationFactor: 1},
+		&controller.CreateInternalTopic{Topic: metadata.OffsetsTopic, Partitions: partitions, ReplicationFactor: 1},
 	} {
 		rows = append(rows,
-			controller.Handle(epoch, &partition.Request{Body: body, Nonce: [16]byte{byte(len(rows)), 2}}).Records...)
+			c.Handle(epoch, &partition.Request{Body: body, Nonce: [16]byte{byte(len(rows)), 2}}).Records...)
 	}
 	image, err := topology.NewRouter().View().Image.Apply(rows)
 	if err != nil {

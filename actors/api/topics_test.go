@@ -9,6 +9,7 @@ import (
 
 	"troupe/actors/messages"
 	"troupe/actors/topology"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 )
@@ -121,7 +122,8 @@ func TestFindCoordinator(t *testing.T) {
 	q.Version, q.CoordinatorKeys = 4, []string{"one", "two"}
 	r := b.send(q)
 	ask := next[*messages.Coordinate](b)
-	if c, ok := ask.Body.(*metadata.CreateInternalTopic); !ok || c.Topic != metadata.OffsetsTopic || c.Partitions != 5 {
+	if c, ok := ask.Body.(*controller.CreateInternalTopic); !ok || c.Topic != metadata.OffsetsTopic ||
+		c.Partitions != 5 {
 		t.Fatalf("asks for %+v", ask.Body)
 	}
 	orders := b.env.Router.View().Image.Topic("orders")

@@ -9,13 +9,13 @@ import (
 
 	"troupe/actors/link"
 	"troupe/actors/topology"
-	"troupe/partition"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // An id is refused to another folder only while the one that is registered under it is there.
 func TestAdmission(t *testing.T) {
-	image, err := metadata.NewImage().Apply([]partition.KeyValue{
+	image, err := metadata.NewImage().Apply([]record.KeyValue{
 		{Key: []byte("broker/3"), Value: []byte(`{"store":"old","link":"here:7000"}`)},
 	})
 	if err != nil {
@@ -48,7 +48,7 @@ func admissionOf(image *metadata.Image) *Admission {
 	return a
 }
 
-func admissionBy(t *testing.T, rows []partition.KeyValue) *Admission {
+func admissionBy(t *testing.T, rows []record.KeyValue) *Admission {
 	t.Helper()
 	image, err := metadata.NewImage().Apply(rows)
 	if err != nil {
@@ -60,7 +60,7 @@ func admissionBy(t *testing.T, rows []partition.KeyValue) *Admission {
 // A node has left the others where that run of it has served clients, and was fenced before it ended. One that dies as
 // it starts was fenced all the time.
 func TestHasLeft(t *testing.T) {
-	a := admissionBy(t, []partition.KeyValue{
+	a := admissionBy(t, []record.KeyValue{
 		{Key: []byte("broker/1"), Value: []byte(`{"store":"a","incarnation":"7","host":"h"}`)},
 		{Key: []byte("broker/2"), Value: []byte(`{"store":"b","incarnation":"7","host":"h","fenced":true}`)},
 		{Key: []byte("broker/3"), Value: []byte(`{"store":"c","incarnation":"7","fenced":true}`)},
@@ -73,17 +73,17 @@ func TestHasLeft(t *testing.T) {
 // A node of a version that the cluster can't have any more gets no link, and is told so for good, however it was
 // before: its replicas would vote before it asks to be registered.
 func TestAdmissionOfOlderVersions(t *testing.T) {
-	row := func(key, value string) partition.KeyValue {
-		return partition.KeyValue{Key: []byte(key), Value: []byte(value)}
+	row := func(key, value string) record.KeyValue {
+		return record.KeyValue{Key: []byte(key), Value: []byte(value)}
 	}
-	image, err := metadata.NewImage().Apply([]partition.KeyValue{
+	image, err := metadata.NewImage().Apply([]record.KeyValue{
 		row("broker/1", `{"store":"a","level":2}`), row("broker/3", `{"store":"c","level":1,"fenced":true}`),
 		row("topic/t", `{"partitions":[{"number":7,"replicas":[{"broker":1,"raft":1}]}]}`),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	recovered, err := image.Apply([]partition.KeyValue{
+	recovered, err := image.Apply([]record.KeyValue{
 		row("topic/t", `{"partitions":[{"number":7,"replicas":[{"broker":1,"raft":1}],"survivor":1,"since":50001}]}`),
 	})
 	if err != nil {
@@ -109,7 +109,7 @@ func TestAdmissionOfOlderVersions(t *testing.T) {
 // it is linked.
 func TestAdmissionOfLostBrokers(t *testing.T) {
 	value := `{"store":"c","lost":true,"fenced":true}`
-	a := admissionBy(t, []partition.KeyValue{
+	a := admissionBy(t, []record.KeyValue{
 		{Key: []byte("broker/3"), Value: []byte(value)}, {Key: []byte("counter/recovered/5/2"), Value: []byte("3")},
 		{Key: []byte("counter/recovered/7/3"), Value: []byte("4")},
 	})
@@ -142,7 +142,7 @@ func TestAdmissionOfLostBrokers(t *testing.T) {
 // metadata still said that it was given up. A folder that has replaced one, and that of another node's later
 // registration, are taken.
 func TestAdmissionOfFoundFolders(t *testing.T) {
-	a := admissionBy(t, []partition.KeyValue{
+	a := admissionBy(t, []record.KeyValue{
 		{Key: []byte("broker/3"), Value: []byte(`{"store":"new"}`)},
 		{Key: []byte("counter/recovered/5/2"), Value: []byte("3")},
 		{Key: []byte("counter/recovered/7/3"), Value: []byte("4")},
@@ -174,7 +174,7 @@ func TestAdmissionOfFoundFolders(t *testing.T) {
 // One that was registered since, as the reverted majority of a cluster is, is told what an older copy is told.
 func TestAdmissionOfOlderCopies(t *testing.T) {
 	value := fmt.Sprintf(`{"store":"c","incarnation":"7","mark":%d}`, uint64(2)<<32)
-	a := admissionBy(t, []partition.KeyValue{{Key: []byte("broker/3"), Value: []byte(value)}})
+	a := admissionBy(t, []record.KeyValue{{Key: []byte("broker/3"), Value: []byte(value)}})
 	const older, reverted = "is an older copy", "start it again"
 	for _, x := range []struct {
 		incarnation uint64
@@ -204,10 +204,10 @@ func TestAdmissionOfOlderCopies(t *testing.T) {
 // The previous version has recovered the metadata twice: it kept the time of the last one alone. A node that was given
 // up in the second one, and has heard of the first, comes back. It is told to begin anew, as that version did.
 func TestTwoRecoveriesOfThePreviousVersion(t *testing.T) {
-	row := func(key, value string) partition.KeyValue {
-		return partition.KeyValue{Key: []byte(key), Value: []byte(value)}
+	row := func(key, value string) record.KeyValue {
+		return record.KeyValue{Key: []byte(key), Value: []byte(value)}
 	}
-	rows := []partition.KeyValue{
+	rows := []record.KeyValue{
 		row("broker/1", `{"store":"a","level":2,"raft":1}`),
 		row("broker/3", `{"store":"c","level":2,"lost":true,"fenced":true}`),
 		row("counter/unheard/2", "10002"), row("counter/unheard/10007", "20007"),
@@ -224,9 +224,9 @@ func TestTwoRecoveriesOfThePreviousVersion(t *testing.T) {
 // A node that has begun anew greets others with the recovery that its folder had gone by, as long as it knows of no
 // later one.
 func TestIntroduction(t *testing.T) {
-	rows := []partition.KeyValue{{Key: []byte("counter/recovered/7/3"), Value: []byte("4")}}
+	rows := []record.KeyValue{{Key: []byte("counter/recovered/7/3"), Value: []byte("4")}}
 	for _, x := range []struct {
-		rows       []partition.KeyValue
+		rows       []record.KeyValue
 		knew, says int64
 	}{{nil, 5, 5}, {rows, 5, 7}, {rows, 8, 8}} {
 		h := link.Hello{Node: 1, Recovered: x.knew}

@@ -8,8 +8,8 @@ import (
 	"troupe/actors"
 	"troupe/actors/messages"
 	"troupe/actors/topology"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
-	"troupe/partition/metadata"
 )
 
 // balance does for the cluster what no replica does by itself: it tells the controller which reassignments are done,
@@ -75,8 +75,8 @@ func (p *balance) controller() *actor.PID {
 }
 
 // ask asks the controller; nobody waits for the answer to slot 0.
-func (p *balance) ask(controller *actor.PID, body any, slot uint64) {
-	p.send(controller, &messages.Coordinate{
+func (p *balance) ask(leader *actor.PID, body any, slot uint64) {
+	p.send(leader, &messages.Coordinate{
 		Body: body, Broker: p.nodeID, Reply: messages.ReplyTo{PID: p.self, Slot: slot},
 	})
 }
@@ -105,8 +105,8 @@ func (p *balance) reviewReassignments() {
 
 // reportReassigned tells the controller which reassignments are done.
 func (p *balance) reportReassigned() {
-	view, controller := p.router.View(), p.controller()
-	if controller == nil || p.reported != nil {
+	view, leader := p.router.View(), p.controller()
+	if leader == nil || p.reported != nil {
 		return
 	}
 	done := reached(view, reachedMax)
@@ -115,7 +115,7 @@ func (p *balance) reportReassigned() {
 	}
 	p.reported = view
 	p.slot++
-	p.ask(controller, &metadata.ReassignmentsDone{Reached: done}, p.slot)
+	p.ask(leader, &controller.ReassignmentsDone{Reached: done}, p.slot)
 }
 
 // reportAnswered goes on with what has come to pass since the controller was told. It may know better than the view by
@@ -137,15 +137,15 @@ func (p *balance) look() {
 	p.watchSilent(view)
 	p.watchUnserving(view)
 	p.relieve(view)
-	controller := p.controller()
-	if controller == nil {
+	leader := p.controller()
+	if leader == nil {
 		return
 	}
 	for _, q := range p.toFence(view) {
-		p.ask(controller, q, 0)
+		p.ask(leader, q, 0)
 	}
-	if q := whatMoves(view, p.nodeID); len(view.Image.Moves(q)) > 0 {
-		p.ask(controller, q, 0)
+	if q := whatMoves(view, p.nodeID); len(controller.Moves(view.Image, q)) > 0 {
+		p.ask(leader, q, 0)
 	}
 }
 

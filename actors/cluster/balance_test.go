@@ -11,8 +11,8 @@ import (
 	"troupe/actors"
 	"troupe/actors/messages"
 	"troupe/actors/topology"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
-	"troupe/partition/metadata"
 )
 
 // A balanceBench is the actor of node 1, over a view that the test makes, and replicas and a controller that the test
@@ -88,7 +88,7 @@ func TestReassignmentsAreReported(t *testing.T) {
 	b.set(ledBy(moving, 7, 2, []uint64{2, 3}, nil))
 	b.send(&viewChanged{})
 	check("done", 1)
-	if got := fmt.Sprint(b.told[0].Body.(*metadata.ReassignmentsDone).Reached); got != "[{7 [2 3]}]" {
+	if got := fmt.Sprint(b.told[0].Body.(*controller.ReassignmentsDone).Reached); got != "[{7 [2 3]}]" {
 		t.Error(got)
 	}
 	b.send(&viewChanged{})

@@ -15,6 +15,7 @@ import (
 	"troupe/actors/messages"
 	"troupe/actors/session"
 	"troupe/actors/topology"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore"
 	"troupe/partition/metadata"
@@ -150,9 +151,9 @@ func (n *node) await(within time.Duration, holds func(*topology.View) bool, next
 }
 
 // ask asks the controller, and goes on with its answer, or without one after registerWithin.
-func (n *node) ask(controller *actor.PID, body any, next func(value any, err error)) {
+func (n *node) ask(leader *actor.PID, body any, next func(value any, err error)) {
 	to := n.expect(next)
-	n.ctx.Send(controller, &messages.Coordinate{Body: body, Broker: n.me.ID, Reply: to})
+	n.ctx.Send(leader, &messages.Coordinate{Body: body, Broker: n.me.ID, Reply: to})
 	n.system.After(registerWithin, n.self, &messages.Reply{Slot: to.Slot, Err: errTooLate})
 }
 
@@ -189,8 +190,8 @@ func (n *node) askOthers(then func()) {
 	}
 	n.asked, n.askedAt, n.answered = map[string]probe{}, n.system.Now(), then
 	view := n.router.View()
-	controller, _ := view.Controller()
-	alone := controller.Broker == n.me.ID && len(controller.Voters) == 1
+	leader, _ := view.Controller()
+	alone := leader.Broker == n.me.ID && len(leader.Voters) == 1
 	for _, other := range view.Image.Brokers() {
 		if alone && n.network != nil && other.ID != n.me.ID && other.Link != "" && !other.Lost {
 			n.probe(other.Link, false)
@@ -343,13 +344,13 @@ func (n *node) register(then func()) {
 			n.prove(l.Coordinator, func() { n.askOthers(func() { n.mark(again) }) }, again)
 			return
 		}
-		q := &metadata.RegisterBroker{
+		q := &controller.RegisterBroker{
 			Broker: n.me, Marks: n.marks, Former: n.identity.Former,
 			Recovered: max(n.identity.Recovered, n.router.View().Image.RecoveredMicros()),
 		}
 		n.ask(l.Coordinator, q, func(value any, err error) {
 			if err == nil {
-				registered := value.(*metadata.Registered)
+				registered := value.(*controller.Registered)
 				if registered.Replaced && n.identity.Former == nil {
 					level.Warn(n.system.Logger()).Log("msg", anotherFolder, "data", n.dataDir)
 				}
@@ -394,9 +395,9 @@ func (n *node) hold(replica uint64, then func()) {
 // may name one that was replaced or cut off since. That is no reason to write a mark, with which a folder that has lost
 // its memory is another store for good (logstore.Store, BeginAnew): until then an operator can still do something else
 // with it.
-func (n *node) prove(controller *actor.PID, then, otherwise func()) {
-	q := &metadata.FenceBroker{} // of no broker: it changes nothing
-	n.ask(controller, q, func(_ any, err error) {
+func (n *node) prove(leader *actor.PID, then, otherwise func()) {
+	q := &controller.FenceBroker{} // of no broker: it changes nothing
+	n.ask(leader, q, func(_ any, err error) {
 		if err != nil {
 			n.after(registerPause, otherwise)
 			return

@@ -14,17 +14,17 @@ import (
 	"troupe/actors"
 	"troupe/actors/messages"
 	"troupe/actors/topology"
-	"troupe/partition"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // ofThree is the view of a node of three that has heard nobody since it began.
 func ofThree(t *testing.T) *topology.View {
 	t.Helper()
-	var rows []partition.KeyValue
+	var rows []record.KeyValue
 	for id := 1; id <= 3; id++ {
-		rows = append(rows, partition.KeyValue{
+		rows = append(rows, record.KeyValue{
 			Key:   fmt.Append(nil, "broker/", id),
 			Value: fmt.Appendf(nil, `{"store":"%d","raft":%d,"link":"10.0.0.%d:9640"}`, id, id, id),
 		})

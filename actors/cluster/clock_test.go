@@ -6,8 +6,8 @@ import (
 
 	"troupe/actors"
 	"troupe/actors/coordinator"
-	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // The clocks of the brokers count that the metadata names, but for those that the cluster went on without. The operator
@@ -17,11 +17,11 @@ func TestWhoseClocksCount(t *testing.T) {
 	upto := kafka.Offset(0)
 	row := func(key, value string) {
 		upto++
-		kv := partition.KeyValue{Key: []byte(key)}
+		kv := record.KeyValue{Key: []byte(key)}
 		if value != "" {
 			kv.Value = []byte(value)
 		}
-		rig.send(&coordinator.Committed{Rows: []partition.KeyValue{kv}, Upto: upto})
+		rig.send(&coordinator.Committed{Rows: []record.KeyValue{kv}, Upto: upto})
 		rig.st.Run(func() bool { return rig.d.router.View().Upto == upto }, 1000)
 	}
 	hear := func(clocks map[string]time.Duration) {

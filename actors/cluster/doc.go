@@ -46,11 +46,11 @@
 //	partitions ──► replica     Look: at the view, in which something has become of other nodes; Members, Configure,
 //	                           MessagesLost, HandOver, RecoverReplica
 //	question ──► replica       Question: SurveyReplica, here and on other nodes, or its substitute while it waits to
-//	                           begin; ──► controller: metadata.RecoverPartitions
+//	                           begin; ──► controller: controller.RecoverPartitions
 //	directory ──► membership, partitions, balance   that there is a new view
 //	directory ──► membership, partitions   Announce, after a restart; from partitions it goes on to replicas and
 //	                           coordinators
-//	balance ──► controller     metadata.ReassignmentsDone, MoveReplicas, FenceBroker; ──► replica: Question: Transfer
+//	balance ──► controller     ReassignmentsDone, MoveReplicas, FenceBroker; ──► replica: Question: Transfer
 //	node ──► directory         topology.Await: for the view to be as it needs it
 //	node ──► partitions        that the folder has got a replica of the metadata; that the view is complete, so that
 //	                           data of which it does not know can go
@@ -103,7 +103,7 @@
 //
 // What follows is the same: the node's actors end, and it begins anew with the folder as another store (supervisor,
 // Start; logstore, BeginAnew), without a vote, like a node whose disk was replaced. As it registers the controller
-// gives it replicas with new raft ids (metadata.RegisterBroker), which follow, and vote once they have the log. One
+// gives it replicas with new raft ids (controller.RegisterBroker), which follow, and vote once they have the log. One
 // that serves clients already ends, and begins anew when it is started again. What its partitions have stays in the
 // folder: where it is all that is left, an operator can have it go on.
 //

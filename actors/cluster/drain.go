@@ -8,7 +8,7 @@ import (
 
 	"troupe/actors/messages"
 	"troupe/actors/topology"
-	"troupe/partition/metadata"
+	"troupe/partition/controller"
 )
 
 const (
@@ -47,16 +47,16 @@ func (t *Tree) beFenced(ctx context.Context) {
 		return me == nil || me.Fenced || len(v.Others()) == 0
 	}
 	for ctx.Err() == nil && !isOver(t.Router.View()) {
-		var controller messages.Leader
+		var leader messages.Leader
 		t.await(ctx, fenceAgain, func(v *topology.View) (ok bool) {
-			controller, ok = v.Controller()
-			return ok && controller.Coordinator != nil
+			leader, ok = v.Controller()
+			return ok && leader.Coordinator != nil
 		})
-		if controller.Coordinator == nil {
+		if leader.Coordinator == nil {
 			continue
 		}
-		t.system.Root().Send(controller.Coordinator, &messages.Coordinate{
-			Body:   &metadata.FenceBroker{ID: t.NodeID, Incarnation: t.Incarnation},
+		t.system.Root().Send(leader.Coordinator, &messages.Coordinate{
+			Body:   &controller.FenceBroker{ID: t.NodeID, Incarnation: t.Incarnation},
 			Broker: t.NodeID, Reply: messages.ReplyTo{PID: t.Membership},
 		})
 		t.await(ctx, fenceAgain, isOver)

@@ -10,15 +10,15 @@ import (
 	"troupe/actors"
 	"troupe/actors/messages"
 	"troupe/actors/topology"
-	"troupe/partition"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
-	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // A controller that leaves hands the metadata over, so that for a moment there is none. It waits until there is, and
 // asks the new one to fence it, again where that does not hear it at first.
 func TestControllerThatLeavesIsFenced(t *testing.T) {
-	view, err := viewOf(t, "").WithMetadata([]partition.KeyValue{
+	view, err := viewOf(t, "").WithMetadata([]record.KeyValue{
 		{Key: []byte("broker/1"), Value: []byte(`{"store":"a","incarnation":"7","host":"one","port":9}`)},
 	}, false, 2)
 	if err != nil {
@@ -44,12 +44,12 @@ func TestControllerThatLeavesIsFenced(t *testing.T) {
 				router.Set(view.WithRemoteLeaders(system.Now(),
 					&messages.Leaders{Node: 2, Led: []messages.Led{led(2, 2, ctx.Self())}}))
 			case *messages.Coordinate:
-				q, ok := m.Body.(*metadata.FenceBroker)
-				if !ok || *q != (metadata.FenceBroker{ID: 1, Incarnation: 7}) {
+				q, ok := m.Body.(*controller.FenceBroker)
+				if !ok || *q != (controller.FenceBroker{ID: 1, Incarnation: 7}) {
 					t.Errorf("the controller is asked for %+v", m.Body)
 				}
 				if asked++; asked > 1 {
-					fenced, err := router.View().WithMetadata([]partition.KeyValue{
+					fenced, err := router.View().WithMetadata([]record.KeyValue{
 						{
 							Key:   []byte("broker/1"),
 							Value: []byte(`{"store":"a","incarnation":"7","fenced":true,"host":"one","port":9}`),

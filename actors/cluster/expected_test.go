@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"troupe/actors/link"
-	"troupe/partition"
 	"troupe/partition/config"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // expecting is a node that knows of two others, by their seeds and by the metadata.
@@ -19,7 +19,7 @@ func expecting(t *testing.T) (*config.Settings, *metadata.Image) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	image, err := metadata.NewImage().Apply([]partition.KeyValue{
+	image, err := metadata.NewImage().Apply([]record.KeyValue{
 		{Key: []byte("broker/1"), Value: []byte(`{"link":"10.0.0.1:9640"}`)},
 		{Key: []byte("broker/3"), Value: []byte(`{"link":"[fd00::3]:9640"}`)},
 	})

@@ -68,11 +68,11 @@ func TestRecoveryHasBegun(t *testing.T) {
 // A partition is recovered several times, and then the metadata on a node that has heard of none of that, and with it
 // the partition once more. Its epochs are later than all that clients have seen.
 func TestEpochsOfWhichTheMetadataHasNotHeard(t *testing.T) {
-	orders := func(since consensus.Term) partition.KeyValue {
+	orders := func(since consensus.Term) record.KeyValue {
 		row := fmt.Sprintf(`{"partitions": [{"number": 5, "survivor": 1, "since": %d}]}`, since)
-		return partition.KeyValue{Key: []byte("topic/orders"), Value: []byte(row)}
+		return record.KeyValue{Key: []byte("topic/orders"), Value: []byte(row)}
 	}
-	apply := func(image *metadata.Image, rows ...partition.KeyValue) *metadata.Image {
+	apply := func(image *metadata.Image, rows ...record.KeyValue) *metadata.Image {
 		t.Helper()
 		next, err := image.Apply(rows)
 		if err != nil {
@@ -80,7 +80,7 @@ func TestEpochsOfWhichTheMetadataHasNotHeard(t *testing.T) {
 		}
 		return next
 	}
-	next := partition.KeyValue{Key: []byte("counter/partition"), Value: []byte("6")}
+	next := record.KeyValue{Key: []byte("counter/partition"), Value: []byte("6")}
 	knows := apply(metadata.NewImage(), orders(0), next)
 	seen := consensus.Term(0)
 	for lost := range 3 {
@@ -122,15 +122,15 @@ func TestLostBrokerOfWhichOnlyTheLogKnows(t *testing.T) {
 	system := actors.NewSystem(actors.Options{Address: "1", Incarnation: 7, Stepper: st, Rand: st.Rand()})
 	defer st.Kill(system)
 	r := &Operator{questions: &questions{system: system}, router: topology.NewRouter(), nodeID: 1}
-	image, err := metadata.NewImage().Apply([]partition.KeyValue{
+	image, err := metadata.NewImage().Apply([]record.KeyValue{
 		{Key: []byte("broker/1"), Value: []byte(`{"store":"a","raft":1}`)},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	r.router.Set(topology.NewView(image))
-	row := partition.KeyValue{Key: []byte("broker/5"), Value: []byte(`{"store":"e","raft":3}`)}
-	pending := []record.Batch{coordinator.BatchOf([]partition.KeyValue{row}, system.Now())}
+	row := record.KeyValue{Key: []byte("broker/5"), Value: []byte(`{"store":"e","raft":3}`)}
+	pending := []record.Batch{coordinator.BatchOf([]record.KeyValue{row}, system.Now())}
 	out := &Recovery{}
 	written, err := r.giveUp(pending, nil, out)
 	if err != nil || !slices.Equal(out.LostNodes, []int32{5}) {
@@ -159,7 +159,7 @@ func TestGoneReplicasAreInOrder(t *testing.T) {
 
 // A topic's name stands for all its partitions that are lost. One that is a partition's as well stands for that alone.
 func TestNamesOfWhatIsLost(t *testing.T) {
-	image, err := metadata.NewImage().Apply([]partition.KeyValue{{
+	image, err := metadata.NewImage().Apply([]record.KeyValue{{
 		Key: []byte("topic/orders"), Value: []byte(`{"partitions": [{}, {}, {}, {}]}`),
 	}})
 	if err != nil {

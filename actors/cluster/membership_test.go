@@ -13,10 +13,10 @@ import (
 	"troupe/actors"
 	"troupe/actors/link"
 	"troupe/actors/topology"
-	"troupe/partition"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // probedNetwork is a network on which only probes matter.
@@ -131,10 +131,10 @@ func TestAddressesHaveChanged(t *testing.T) {
 			Node: 3, Cluster: "mine", Address: seed, Controller: 2, ControllerAddress: leader,
 		}}}
 		p := memberOne(system, net, spawn(t, system, "nobody", actor.ReceiveFunc(func(actor.Context) {})), seed)
-		row := partition.KeyValue{
+		row := record.KeyValue{
 			Key: fmt.Appendf(nil, "broker/%d", id), Value: []byte(`{"store":"b","link":"10.0.0.9:9999"}`),
 		}
-		view, err := p.router.View().WithMetadata([]partition.KeyValue{row}, true, 1)
+		view, err := p.router.View().WithMetadata([]record.KeyValue{row}, true, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -178,8 +178,8 @@ func TestLinkWithAnEarlierProcess(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		row := partition.KeyValue{Key: []byte("broker/2"), Value: value}
-		view, err := p.router.View().WithMetadata([]partition.KeyValue{row}, true, 1)
+		row := record.KeyValue{Key: []byte("broker/2"), Value: value}
+		view, err := p.router.View().WithMetadata([]record.KeyValue{row}, true, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -215,8 +215,8 @@ func TestStrangerIsAWarning(t *testing.T) {
 		nobody := spawn(t, system, "nobody", actor.ReceiveFunc(func(actor.Context) {}))
 		p := memberOne(system, net, nobody, "10.0.0.1:9640")
 		p.linksOpen = open
-		own := partition.KeyValue{Key: []byte("broker/1"), Value: []byte(`{"store":"a","link":"10.0.0.1:9640"}`)}
-		view, err := p.router.View().WithMetadata([]partition.KeyValue{own}, true, 1)
+		own := record.KeyValue{Key: []byte("broker/1"), Value: []byte(`{"store":"a","link":"10.0.0.1:9640"}`)}
+		view, err := p.router.View().WithMetadata([]record.KeyValue{own}, true, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

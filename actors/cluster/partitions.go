@@ -14,6 +14,7 @@ import (
 	"troupe/actors/replica"
 	"troupe/actors/topology"
 	"troupe/partition"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore"
 	"troupe/partition/metadata"
@@ -339,7 +340,7 @@ func (p *partitions) quorum(ctx actor.Context) {
 func (p *partitions) metadataMembers() *messages.Members {
 	view := p.router.View()
 	m := &messages.Members{Nodes: map[uint64]kafka.BrokerID{p.identity().Replica: p.nodeID}}
-	var candidates []metadata.Candidate
+	var candidates []controller.Candidate
 	for _, b := range view.Image.Brokers() {
 		if b.RaftID == 0 {
 			continue
@@ -351,7 +352,7 @@ func (p *partitions) metadataMembers() *messages.Members {
 	if !ok || l.Broker != p.nodeID || len(candidates) == 0 {
 		return m
 	}
-	m.Voters = metadata.Quorum(l.Voters, candidates, metadata.VoterSilentMax)
+	m.Voters = controller.Quorum(l.Voters, candidates, controller.VoterSilentMax)
 	for _, c := range candidates {
 		if !slices.Contains(m.Voters, c.RaftID) {
 			m.Learners = append(m.Learners, c.RaftID)
@@ -361,8 +362,8 @@ func (p *partitions) metadataMembers() *messages.Members {
 	return m
 }
 
-func (p *partitions) candidate(view *topology.View, b *metadata.Broker) metadata.Candidate {
-	c := metadata.Candidate{
+func (p *partitions) candidate(view *topology.View, b *metadata.Broker) controller.Candidate {
+	c := controller.Candidate{
 		RaftID: b.RaftID, Broker: b.ID, Live: b.ID == p.nodeID || view.IsLive(b.ID),
 		Draining: view.Image.Draining(b.ID),
 	}

@@ -10,20 +10,20 @@ import (
 	"troupe/actors"
 	"troupe/actors/messages"
 	"troupe/actors/topology"
-	"troupe/partition"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore"
 	"troupe/partition/logstore/logstoretest"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // What a lost majority alone knew of stays in the folder of a node that comes back. What is left of other partitions
 // that are no more is removed.
 func TestOrphansOfLostMajority(t *testing.T) {
-	row := func(key, value string) partition.KeyValue {
-		return partition.KeyValue{Key: []byte(key), Value: []byte(value)}
+	row := func(key, value string) record.KeyValue {
+		return record.KeyValue{Key: []byte(key), Value: []byte(value)}
 	}
-	image, err := metadata.NewImage().Apply([]partition.KeyValue{row("counter/partition", "7")})
+	image, err := metadata.NewImage().Apply([]record.KeyValue{row("counter/partition", "7")})
 	if err == nil {
 		image, err = image.Apply(image.GiveUp(nil, 1_000_000, 0))
 	}
@@ -57,8 +57,8 @@ func TestReplicasOfBeforeTheFolderBeganAnew(t *testing.T) {
 	if p.running[7] != nil {
 		t.Fatal("the replica of before has begun")
 	}
-	row := partition.KeyValue{Key: []byte("broker/1"), Value: []byte(`{"store":"another"}`)}
-	view, err := p.router.View().WithMetadata([]partition.KeyValue{row}, false, 2)
+	row := record.KeyValue{Key: []byte("broker/1"), Value: []byte(`{"store":"another"}`)}
+	view, err := p.router.View().WithMetadata([]record.KeyValue{row}, false, 2)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,13 +4,14 @@ import (
 	"slices"
 
 	"troupe/actors/topology"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 )
 
 // whatMoves is what the metadata needs to know to tell which replicas should move, as a node's view has it.
-func whatMoves(view *topology.View, own kafka.BrokerID) *metadata.MoveReplicas {
-	q := &metadata.MoveReplicas{Live: append(view.Others(), own)}
+func whatMoves(view *topology.View, own kafka.BrokerID) *controller.MoveReplicas {
+	q := &controller.MoveReplicas{Live: append(view.Others(), own)}
 	q.Live = slices.DeleteFunc(q.Live, view.IsFull) // where nothing can be written
 	q.Leaderless = view.Image.NumbersWhere(func(p *metadata.Partition) bool {
 		_, led := view.LeaderOf(p.Number)
@@ -21,7 +22,7 @@ func whatMoves(view *topology.View, own kafka.BrokerID) *metadata.MoveReplicas {
 
 // reached returns the partitions whose reassignment is done, as far as a view tells: their leaders' configurations are
 // what their rows wish for, and stand for good. They are no more than most.
-func reached(view *topology.View, most int) (out []metadata.Reached) {
+func reached(view *topology.View, most int) (out []controller.Reached) {
 	for _, number := range view.Image.Unfinished() {
 		l, ok := view.LeaderOf(number)
 		if !ok || !l.Settled || len(l.Learners) > 0 || len(out) == most {
@@ -29,7 +30,7 @@ func reached(view *topology.View, most int) (out []metadata.Reached) {
 		}
 		tp, _ := view.Image.NameOf(number)
 		if wish := view.Image.Partition(tp).WishedVoters(); slices.Equal(l.Voters, wish) {
-			out = append(out, metadata.Reached{Number: number, Voters: wish})
+			out = append(out, controller.Reached{Number: number, Voters: wish})
 		}
 	}
 	return out

@@ -9,18 +9,18 @@ import (
 
 	"troupe/actors/messages"
 	"troupe/actors/topology"
-	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // viewOf is the view of node 1 of a cluster of brokers 1, 2, 3 (not there) and 4 (fenced), with topic t, whose
 // partitions have the given rows.
 func viewOf(t *testing.T, partitions string) *topology.View {
 	t.Helper()
-	row := func(key, value string) partition.KeyValue {
-		return partition.KeyValue{Key: []byte(key), Value: []byte(value)}
+	row := func(key, value string) record.KeyValue {
+		return record.KeyValue{Key: []byte(key), Value: []byte(value)}
 	}
-	view, err := topology.NewRouter().View().WithMetadata([]partition.KeyValue{
+	view, err := topology.NewRouter().View().WithMetadata([]record.KeyValue{
 		row("broker/1", `{"store":"a"}`), row("broker/2", `{"store":"b"}`), row("broker/3", `{"store":"c"}`),
 		row("broker/4", `{"store":"d","fenced":true}`),
 		row("topic/t", `{"partitions":[`+partitions+`]}`),

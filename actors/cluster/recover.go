@@ -16,6 +16,7 @@ import (
 	"troupe/actors/topology"
 	"troupe/partition"
 	"troupe/partition/consensus"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 	"troupe/partition/record"
@@ -253,12 +254,12 @@ func (r *Operator) topics(ctx context.Context, lost []*LostPartition, out *Recov
 	if len(lost) == 0 {
 		return nil
 	}
-	q := &metadata.RecoverPartitions{Broker: r.nodeID}
+	q := &controller.RecoverPartitions{Broker: r.nodeID}
 	image := r.router.View().Image
 	for _, l := range lost {
 		l.passOver(image)
 		l.term += consensus.Term(r.system.Rand(consensus.RecoveredTerms / 4)) // no two recoveries have one name
-		q.Survivors = append(q.Survivors, metadata.Survivor{Number: l.number, RaftID: l.Replica, Term: l.term})
+		q.Survivors = append(q.Survivors, controller.Survivor{Number: l.number, RaftID: l.Replica, Term: l.term})
 	}
 	if err := r.tellController(ctx, q); err != nil {
 		return fmt.Errorf("the controller does not give the other replicas up: %w", err)

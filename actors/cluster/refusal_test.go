@@ -13,10 +13,10 @@ import (
 	"troupe/actors/link"
 	"troupe/actors/messages"
 	"troupe/actors/topology"
-	"troupe/partition"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // A notingStore notes which stores were left behind.
@@ -31,7 +31,7 @@ func TestRefusals(t *testing.T) {
 	words, passing := link.Refused{}, link.Refused{Passing: true}
 	final, older := link.Refused{Final: true}, link.Refused{BeginAnew: true}
 	given := link.Refused{Final: true, BeginAnew: true}
-	image, err := metadata.NewImage().Apply([]partition.KeyValue{
+	image, err := metadata.NewImage().Apply([]record.KeyValue{
 		{Key: []byte("broker/2"), Value: []byte(`{"store":"b","mark":4294967297}`)},
 	})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"troupe/actors/coordinator"
 	"troupe/actors/replica"
 	"troupe/partition"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 )
@@ -20,7 +21,7 @@ type replicaTemplate struct {
 	settings   *liveSettings
 	lags       *lags // hears of each committed offset
 	machines   []coordinator.Kind
-	controller metadata.ControllerOptions // but for the cluster's id
+	controller controller.Options // but for the cluster's id
 	// machineConfig is for the log of a machine, which is bounded by snapshots and not by time. A snapshot is due after
 	// machineSnapshotBytes or snapshotRecords.
 	machineConfig   partition.Config
@@ -50,7 +51,7 @@ func newReplicaTemplate(
 	common.Partition.ElectionTicks, common.Partition.HeartbeatTicks = ElectionTicks, heartbeatTicks
 	return &replicaTemplate{
 		common: common, settings: live, lags: lags, snapshotRecords: machineSnapshotRecords, machines: machines,
-		controller: metadata.ControllerOptions{
+		controller: controller.Options{
 			DefaultPartitions:        int32(s.Int("num.partitions")),
 			DefaultReplicationFactor: int16(s.Int("default.replication.factor")),
 			DeleteTopics:             s.Bool("delete.topic.enable"),
@@ -112,12 +113,12 @@ func (t *replicaTemplate) metadataReplica(cluster string, raftID uint64) replica
 		raftID: raftID, founding: []uint64{metadata.FounderRaftID},
 	}
 	o := t.replica(kafka.MetadataPartition, w, t.machineConfig)
-	controller := t.controller
-	controller.ClusterID = cluster
+	options := t.controller
+	options.ClusterID = cluster
 	return t.coordinated(o, coordinator.Options{
 		Kind: coordinator.Kind{
 			Name: "controller", KeyOf: func([]byte) (string, bool) { return "", true }, NotServing: kerr.NotController,
-			New: func(string) partition.Machine { return metadata.NewController(controller) },
+			New: func(string) partition.Machine { return controller.New(options) },
 		},
 		Committed: func(m coordinator.Committed) { o.System.Root().Send(o.Directory, &m) },
 	})

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"troupe/actors/topology"
-	"troupe/partition"
 	"troupe/partition/config"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // A broker's setting that can be altered while it runs is read while it runs, unless the table says that it has no
@@ -21,7 +21,7 @@ func TestDynamicSettingsAreReadLive(t *testing.T) {
 	}
 	// live is what the node goes by where the given settings were made for the broker.
 	live := func(name, value string) string {
-		image, err := metadata.NewImage().Apply([]partition.KeyValue{
+		image, err := metadata.NewImage().Apply([]record.KeyValue{
 			{Key: []byte("config/broker/1"), Value: fmt.Appendf(nil, `{%q: %q}`, name, value)},
 		})
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"troupe/actors/topology"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 )
@@ -42,11 +43,11 @@ func (p *balance) since(
 
 // toFence returns the requests that fence the brokers that have been silent for long, or are dead. One that comes back
 // registers again.
-func (p *balance) toFence(view *topology.View) (out []*metadata.FenceBroker) {
+func (p *balance) toFence(view *topology.View) (out []*controller.FenceBroker) {
 	for _, b := range view.Image.Brokers() {
 		since, silent := p.silent[b.ID]
 		if silent && !b.Fenced && (p.system.Now().Sub(since) >= FenceAfter || view.IsGone(b.ID, b.Incarnation)) {
-			out = append(out, &metadata.FenceBroker{ID: b.ID, Incarnation: b.Incarnation})
+			out = append(out, &controller.FenceBroker{ID: b.ID, Incarnation: b.Incarnation})
 		}
 	}
 	return out

@@ -7,9 +7,9 @@ import (
 
 	"troupe/actors/messages"
 	"troupe/actors/topology"
-	"troupe/partition"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
-	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // asked are the requests of one type that the controller has got.
@@ -25,7 +25,7 @@ func asked[Q any](b *balanceBench) (out []Q) {
 // A broker that has been silent for ten seconds is fenced, by its incarnation, again until the metadata says so; one
 // that was away for a moment is not, and nobody is where this node does not lead the metadata.
 func TestSilentBrokersAreFenced(t *testing.T) {
-	view, err := viewOf(t, "").WithMetadata([]partition.KeyValue{
+	view, err := viewOf(t, "").WithMetadata([]record.KeyValue{
 		{Key: []byte("broker/3"), Value: []byte(`{"store":"c","incarnation":"7"}`)},
 	}, false, 2)
 	if err != nil {
@@ -40,21 +40,21 @@ func TestSilentBrokersAreFenced(t *testing.T) {
 	step(view, 9*time.Second)
 	step(view.WithNodeUp(3), time.Second)
 	step(view, 9*time.Second)
-	if got := asked[*metadata.FenceBroker](b); len(got) != 0 {
+	if got := asked[*controller.FenceBroker](b); len(got) != 0 {
 		t.Fatalf("after nine seconds: %v", got)
 	}
 	b.pass(2 * time.Second)
-	if got := asked[*metadata.FenceBroker](b); len(got) == 0 ||
-		*got[0] != (metadata.FenceBroker{ID: 3, Incarnation: 7}) {
+	if got := asked[*controller.FenceBroker](b); len(got) == 0 ||
+		*got[0] != (controller.FenceBroker{ID: 3, Incarnation: 7}) {
 		t.Fatalf("after eleven seconds: %v", got)
 	}
 	b.told = nil
 	b.pass(ReviewEvery + time.Second)
-	if got := asked[*metadata.FenceBroker](b); len(got) == 0 {
+	if got := asked[*controller.FenceBroker](b); len(got) == 0 {
 		t.Errorf("the request was lost, and is not made again: %v", got)
 	}
 	b.told = nil
-	fenced, err := view.WithMetadata([]partition.KeyValue{
+	fenced, err := view.WithMetadata([]record.KeyValue{
 		{Key: []byte("broker/3"), Value: []byte(`{"store":"c","incarnation":"7","fenced":true}`)},
 	}, false, 3)
 	if err != nil {
@@ -64,7 +64,7 @@ func TestSilentBrokersAreFenced(t *testing.T) {
 	b.router.Set(view)
 	b.send(&viewChanged{})
 	b.pass(30 * time.Second)
-	if got := asked[*metadata.FenceBroker](b); len(got) != 0 {
+	if got := asked[*controller.FenceBroker](b); len(got) != 0 {
 		t.Errorf("it is fenced, or another node leads the metadata: %v", got)
 	}
 }
@@ -72,7 +72,7 @@ func TestSilentBrokersAreFenced(t *testing.T) {
 // A broker whose process is dead is fenced at once, by the incarnation that died. One that has registered again since,
 // with another node, is not.
 func TestDeadBrokersAreFencedAtOnce(t *testing.T) {
-	view, err := viewOf(t, "").WithMetadata([]partition.KeyValue{
+	view, err := viewOf(t, "").WithMetadata([]record.KeyValue{
 		{Key: []byte("broker/2"), Value: []byte(`{"store":"b","incarnation":"7"}`)},
 	}, false, 2)
 	if err != nil {
@@ -91,8 +91,8 @@ func TestDeadBrokersAreFencedAtOnce(t *testing.T) {
 	} {
 		b := newBalanceBench(t, test.view, 5*time.Minute)
 		b.send(&viewChanged{})
-		got := []metadata.FenceBroker{}
-		for _, q := range asked[*metadata.FenceBroker](b) {
+		got := []controller.FenceBroker{}
+		for _, q := range asked[*controller.FenceBroker](b) {
 			got = append(got, *q)
 		}
 		if fmt.Sprint(got) != test.want {
@@ -108,10 +108,10 @@ func TestMovesAreAskedFor(t *testing.T) {
 	view := viewOf(t, row)
 	b := newBalanceBench(t, ledBy(view, 7, 1, []uint64{1}, nil, 1), 5*time.Minute)
 	b.send(&viewChanged{})
-	if got := asked[*metadata.MoveReplicas](b); len(got) != 0 {
+	if got := asked[*controller.MoveReplicas](b); len(got) != 0 {
 		t.Fatalf("nothing is needed: %v", got)
 	}
-	grows, err := view.WithMetadata([]partition.KeyValue{
+	grows, err := view.WithMetadata([]record.KeyValue{
 		{Key: []byte("topic/t"), Value: []byte(`{"grows":true,"partitions":[` + row + `]}`)},
 	}, false, 2)
 	if err != nil {
@@ -122,7 +122,7 @@ func TestMovesAreAskedFor(t *testing.T) {
 		b.send(&viewChanged{})
 		b.pass(20 * time.Millisecond)
 	}
-	got := asked[*metadata.MoveReplicas](b)
+	got := asked[*controller.MoveReplicas](b)
 	if len(got) < 3 || len(got) > 5 {
 		t.Fatalf("asked %d times in two seconds", len(got))
 	}
@@ -140,7 +140,7 @@ func TestDrainedBrokerIsRelieved(t *testing.T) {
 			`,{"number":%d,"replicas":[{"broker":1,"raft":1},{"broker":3,"raft":3},{"broker":4,"raft":4},{"broker":2,"raft":2}]}`, 10+i,
 		)
 	}
-	view, err := viewOf(t, rows).WithMetadata([]partition.KeyValue{
+	view, err := viewOf(t, rows).WithMetadata([]record.KeyValue{
 		{Key: []byte("config/broker/1"), Value: []byte(`{"broker.draining":"true"}`)},
 	}, false, 2)
 	if err != nil {
@@ -181,7 +181,7 @@ func TestWhoTakesOverAsksForIt(t *testing.T) {
 	}
 	broker := func(view *topology.View, id, value string) *topology.View {
 		t.Helper()
-		view, err := view.WithMetadata([]partition.KeyValue{{Key: []byte("broker/" + id), Value: []byte(value)}}, false,
+		view, err := view.WithMetadata([]record.KeyValue{{Key: []byte("broker/" + id), Value: []byte(value)}}, false,
 			view.Upto+1)
 		if err != nil {
 			t.Fatal(err)
@@ -230,7 +230,7 @@ func TestWhoTakesOverAsksForIt(t *testing.T) {
 // others.
 func TestAnUnregisteredBrokerThatLeads(t *testing.T) {
 	rows := `{"number":9,"replicas":[{"broker":9,"raft":9},{"broker":1,"raft":1}]},{"number":10,"replicas":[{"broker":2,"raft":2},{"broker":1,"raft":1}]}`
-	view, err := viewOf(t, rows).WithMetadata([]partition.KeyValue{
+	view, err := viewOf(t, rows).WithMetadata([]record.KeyValue{
 		{Key: []byte("config/broker/9"), Value: []byte(`{"broker.draining":"true"}`)},
 		{Key: []byte("broker/2"), Value: []byte(`{"store":"b","fenced":true,"host":"two","port":9}`)},
 	}, false, 2)

@@ -9,9 +9,9 @@ import (
 	"github.com/go-kit/log"
 
 	"troupe/actors/topology"
-	"troupe/partition"
 	"troupe/partition/config"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // bound is a listener that is known by its address alone.
@@ -61,10 +61,10 @@ func TestNumberThatCannotBeRead(t *testing.T) {
 	}
 	for value, want := range map[string]int{" 100": 100, "many": 5, "99999999999999999999": 5} {
 		live := &liveSettings{start: s, nodeID: 1, router: topology.NewRouter(), logger: log.NewNopLogger()}
-		row := partition.KeyValue{
+		row := record.KeyValue{
 			Key: []byte("config/broker/1"), Value: fmt.Appendf(nil, "{%q:%q}", "max.connections", value),
 		}
-		view, err := live.router.View().WithMetadata([]partition.KeyValue{row}, true, 1)
+		view, err := live.router.View().WithMetadata([]record.KeyValue{row}, true, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 	"troupe/actors/topology"
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // A Kind is a kind of machine, and where the records of all machines of the kind are: a row of the table that a node is
@@ -72,7 +73,7 @@ func (o *Options) dated(machine partition.Machine) partition.Machine {
 
 // Committed is what a coordinator tells of its rows.
 type Committed struct {
-	Rows  []partition.KeyValue
+	Rows  []record.KeyValue
 	Whole bool         // they are all that there are; else what has changed since
 	Upto  kafka.Offset // the end of the log that they are from
 }
@@ -144,7 +145,7 @@ type machineID struct {
 type (
 	records struct {
 		from machineID
-		rows []partition.KeyValue
+		rows []record.KeyValue
 	}
 	wantRows struct{ key string }
 	retire   struct {

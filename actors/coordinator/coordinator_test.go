@@ -11,6 +11,7 @@ import (
 
 	"troupe/actors/messages"
 	"troupe/partition"
+	"troupe/partition/record"
 )
 
 func TestAnswersComeAfterTheirRecords(t *testing.T) {
@@ -205,8 +206,8 @@ func TestKeysWithoutActors(t *testing.T) {
 // What a machine asks leaves when its records are applied, and never where they are not.
 func TestMachinesAsk(t *testing.T) {
 	b := newBench(t, nil, "a/row", "b/row")
-	row := partition.KeyValue{Key: []byte("topic/t"), Value: []byte(`{"partitions":[{"number":7}]}`)}
-	view, err := b.router.View().WithMetadata([]partition.KeyValue{row}, true, 1)
+	row := record.KeyValue{Key: []byte("topic/t"), Value: []byte(`{"partitions":[{"number":7}]}`)}
+	view, err := b.router.View().WithMetadata([]record.KeyValue{row}, true, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -246,8 +247,8 @@ func TestMachinesHearOfMetadata(t *testing.T) {
 	rows := []string{"a-live/live", "a-live/of2", "b/of2", "b/of3", "c/row"}
 	b := newBench(t, func(o *Options) { o.SweepEvery = 10 * time.Minute }, rows...)
 	deleted := func(next string) {
-		row := partition.KeyValue{Key: []byte("counter/partition"), Value: []byte(next)} // and none of them is there
-		view, err := b.router.View().WithMetadata([]partition.KeyValue{row}, false, b.router.View().Upto+1)
+		row := record.KeyValue{Key: []byte("counter/partition"), Value: []byte(next)} // and none of them is there
+		view, err := b.router.View().WithMetadata([]record.KeyValue{row}, false, b.router.View().Upto+1)
 		if err != nil {
 			t.Fatal(err)
 		}

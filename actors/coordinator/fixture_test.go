@@ -199,11 +199,11 @@ type scribe struct {
 	asked partition.Ticket
 }
 
-func (s *scribe) Restore(_ time.Time, rows []partition.KeyValue) (out partition.Outcome, _ error) {
+func (s *scribe) Restore(_ time.Time, rows []record.KeyValue) (out partition.Outcome, _ error) {
 	for _, kv := range rows {
 		_, name, _ := strings.Cut(string(kv.Key), "/")
 		if strings.HasPrefix(name, "old") {
-			out.Records = append(out.Records, partition.KeyValue{Key: kv.Key})
+			out.Records = append(out.Records, record.KeyValue{Key: kv.Key})
 			continue
 		}
 		s.rows[name] = true
@@ -224,10 +224,10 @@ func (s *scribe) Handle(_ time.Time, r *partition.Request) (out partition.Outcom
 		s.busy = verb == "busy"
 	case "write":
 		s.rows[what] = true
-		out.Records = append(out.Records, partition.KeyValue{Key: []byte(s.key + "/" + what), Value: []byte("1")})
+		out.Records = append(out.Records, record.KeyValue{Key: []byte(s.key + "/" + what), Value: []byte("1")})
 	case "tell": // another key to write something
 		s.rows[what], s.asked = true, r.Ticket
-		out.Records = append(out.Records, partition.KeyValue{Key: []byte(s.key + "/" + what), Value: []byte("1")})
+		out.Records = append(out.Records, record.KeyValue{Key: []byte(s.key + "/" + what), Value: []byte("1")})
 		out.Asks = []partition.Ask{{ID: 5, Topic: "t", Key: what, Body: "write told"}}
 		return out
 	case "count":
@@ -244,7 +244,7 @@ func (s *scribe) MetadataChanged(_ time.Time, c partition.Cluster) (out partitio
 		number, _ := strconv.Atoi(strings.TrimPrefix(name, "of"))
 		if c.IsDeleted(kafka.PartitionNumber(number)) {
 			delete(s.rows, name)
-			out.Records = append(out.Records, partition.KeyValue{Key: []byte(s.key + "/" + name)})
+			out.Records = append(out.Records, record.KeyValue{Key: []byte(s.key + "/" + name)})
 		}
 	}
 	return out

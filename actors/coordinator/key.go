@@ -14,6 +14,7 @@ import (
 	"troupe/actors"
 	"troupe/actors/messages"
 	"troupe/partition"
+	"troupe/partition/record"
 )
 
 // idleFor is how long a key has nothing to do before its actor goes.
@@ -43,7 +44,7 @@ type key struct {
 // What a key hears from its coordinator.
 type (
 	rows struct {
-		list   []partition.KeyValue
+		list   []record.KeyValue
 		epoch  uint64
 		newest partition.Ticket // of the requests that came before
 	}
@@ -109,7 +110,7 @@ func (k *key) Failed(_ *actors.Panic, message any) {
 	k.dismiss()
 }
 
-func (k *key) restore(list []partition.KeyValue) {
+func (k *key) restore(list []record.KeyValue) {
 	machine := k.o.New(k.key)
 	out, err := k.o.dated(machine).Restore(k.o.System.Now(), list)
 	var unreadable partition.UnreadableRows

@@ -13,6 +13,7 @@ import (
 	"troupe/actors/messages"
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // An owner is a key with its rows, and its actor where it has one.
@@ -152,10 +153,10 @@ func (c *coordinator) sendRows(o *owner) {
 	c.send(o.child, &rows{sortedRows(o.rows), o.epoch, o.newest})
 }
 
-func sortedRows(m map[string][]byte) []partition.KeyValue {
-	out := make([]partition.KeyValue, 0, len(m))
+func sortedRows(m map[string][]byte) []record.KeyValue {
+	out := make([]record.KeyValue, 0, len(m))
 	for _, k := range slices.Sorted(maps.Keys(m)) {
-		out = append(out, partition.KeyValue{Key: []byte(k), Value: m[k]})
+		out = append(out, record.KeyValue{Key: []byte(k), Value: m[k]})
 	}
 	return out
 }

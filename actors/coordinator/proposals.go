@@ -62,7 +62,7 @@ func (c *coordinator) nextSlot() uint64 {
 }
 
 // BatchOf returns rows as records of one batch.
-func BatchOf(rows []partition.KeyValue, now time.Time) record.Batch {
+func BatchOf(rows []record.KeyValue, now time.Time) record.Batch {
 	var b record.Builder
 	for _, kv := range rows {
 		b.Add(record.Record{Timestamp: now.UnixMilli(), Key: kv.Key, Value: kv.Value})

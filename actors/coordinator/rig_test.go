@@ -15,12 +15,13 @@ import (
 	"troupe/partition"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore/logstoretest"
+	"troupe/partition/record"
 )
 
 // mach is a machine that records k=v, and answers with the number of its rows.
 type mach struct{ rows map[string]string }
 
-func (m *mach) Restore(_ time.Time, rows []partition.KeyValue) (partition.Outcome, error) {
+func (m *mach) Restore(_ time.Time, rows []record.KeyValue) (partition.Outcome, error) {
 	m.rows = map[string]string{}
 	for _, kv := range rows {
 		m.rows[string(kv.Key)] = string(kv.Value)
@@ -32,7 +33,7 @@ func (m *mach) Handle(_ time.Time, r *partition.Request) (out partition.Outcome)
 	s := r.Body.(string)
 	if k, v, ok := strings.Cut(s, "="); ok {
 		m.rows[k] = v
-		out.Records = append(out.Records, partition.KeyValue{Key: []byte(k), Value: []byte(v)})
+		out.Records = append(out.Records, record.KeyValue{Key: []byte(k), Value: []byte(v)})
 	}
 	out.Replies = append(out.Replies, partition.Reply{Ticket: r.Ticket, Response: len(m.rows)})
 	return out

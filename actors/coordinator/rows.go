@@ -17,7 +17,7 @@ import (
 
 // loadedRows is what a worker read: the snapshot's rows and those of the log, in their order.
 type loadedRows struct {
-	rows []partition.KeyValue
+	rows []record.KeyValue
 	upto partition.Position
 	err  error
 }
@@ -54,7 +54,7 @@ var errNotThereYet = errors.New("the store does not show all committed records y
 // before they were read: that is errNotThereYet.
 func read(
 	store partition.Store, number kafka.PartitionNumber, to kafka.Offset,
-) (rows []partition.KeyValue, err error) {
+) (rows []record.KeyValue, err error) {
 	end, next, err := rowsOf(store, number)
 	switch {
 	case err != nil:
@@ -105,12 +105,12 @@ func rowsOf(store partition.Store, number kafka.PartitionNumber) (end, next kafk
 	return s.RowsOf()
 }
 
-func appendRows(rows []partition.KeyValue, b record.Batch) ([]partition.KeyValue, error) {
+func appendRows(rows []record.KeyValue, b record.Batch) ([]record.KeyValue, error) {
 	for r, err := range b.Records(unpackedBytes) {
 		if err != nil {
 			return rows, err
 		}
-		rows = append(rows, partition.KeyValue{Key: r.Key, Value: r.Value})
+		rows = append(rows, record.KeyValue{Key: r.Key, Value: r.Value})
 	}
 	return rows, nil
 }
@@ -181,7 +181,7 @@ func (c *coordinator) apply(m *messages.Applied) {
 }
 
 // set changes the rows.
-func (c *coordinator) set(rows []partition.KeyValue) {
+func (c *coordinator) set(rows []record.KeyValue) {
 	for _, kv := range rows {
 		key, ok := c.o.KeyOf(kv.Key)
 		if !ok {
@@ -204,7 +204,7 @@ func (c *coordinator) tellAll() {
 	if c.o.Committed == nil || !c.loaded {
 		return
 	}
-	var all []partition.KeyValue
+	var all []record.KeyValue
 	for _, o := range c.sorted() {
 		all = append(all, sortedRows(o.rows)...)
 	}
@@ -232,9 +232,9 @@ func (c *coordinator) snapshot() [][]byte {
 
 var errTorn = errors.New("a chunk ends in the middle of a row")
 
-func appendChunk(rows []partition.KeyValue, chunk []byte) ([]partition.KeyValue, error) {
+func appendChunk(rows []record.KeyValue, chunk []byte) ([]record.KeyValue, error) {
 	for len(chunk) > 0 {
-		var row partition.KeyValue
+		var row record.KeyValue
 		for _, field := range []*[]byte{&row.Key, &row.Value} {
 			n, size := binary.Uvarint(chunk)
 			if size <= 0 || n > uint64(len(chunk)-size) {

@@ -69,7 +69,7 @@ func TestKeysThatAreGoneAfterReload(t *testing.T) {
 			"busy": {key: "busy", rows: maps.Clone(rows), child: actor.NewPID("", "busy")},
 			"k":    {key: "k", rows: maps.Clone(rows)},
 		}}
-	c.take(&loadedRows{rows: []partition.KeyValue{{Key: []byte("k"), Value: []byte("w")}}})
+	c.take(&loadedRows{rows: []record.KeyValue{{Key: []byte("k"), Value: []byte("w")}}})
 	if c.keys["gone"] != nil || c.keys["busy"] == nil || string(c.keys["k"].rows["k"]) != "w" {
 		t.Errorf("these are left: %v", c.keys)
 	}

@@ -12,6 +12,7 @@ import (
 	"troupe/partition"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // A View is the cluster as one node knows it at one moment: what the metadata log says, who leads what, and which nodes
@@ -197,7 +198,7 @@ func (v *View) LedBy(node kafka.BrokerID) (out []messages.Led) {
 
 // WithMetadata returns the view after rows of the metadata log, which end at upto; with whole they are all that there
 // are. Rows of a part of the log that the view has already change nothing.
-func (v *View) WithMetadata(rows []partition.KeyValue, whole bool, upto kafka.Offset) (*View, error) {
+func (v *View) WithMetadata(rows []record.KeyValue, whole bool, upto kafka.Offset) (*View, error) {
 	next := *v
 	switch {
 	case whole && upto >= v.Upto:

@@ -9,32 +9,32 @@ import (
 
 	"troupe/actors/messages"
 	"troupe/actors/topology"
-	"troupe/partition"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // What a view knows is never taken back by a controller that has come back from a panic and knows less at first.
 func TestViewNeverGoesBack(t *testing.T) {
-	topic := func(name string) []partition.KeyValue {
-		return []partition.KeyValue{
+	topic := func(name string) []record.KeyValue {
+		return []record.KeyValue{
 			{Key: []byte("topic/" + name), Value: []byte(`{"id":[1],"partitions":[{"number":2}]}`)},
 		}
 	}
 	v := topology.NewView(metadata.NewImage())
 	for _, step := range []struct {
-		rows  []partition.KeyValue
+		rows  []record.KeyValue
 		whole bool
 		upto  kafka.Offset
 		want  string // the topic that the view has afterwards
 	}{
 		{topic("a"), true, 10, "a"},
-		{nil, true, 5, "a"},                    // loaded by a controller that has not seen all yet
-		{topic("old"), false, 8, "a"},          // and catches up,
-		{topic("old"), false, 10, "a"},         // batch by batch
-		{topic("b"), false, 11, "b"},           // until there is news
-		{topic("c"), true, 11, "c"},            // the whole at the same place is the same, and as good
-		{[]partition.KeyValue{}, true, 12, ""}, // a later whole says what is gone
+		{nil, true, 5, "a"},                 // loaded by a controller that has not seen all yet
+		{topic("old"), false, 8, "a"},       // and catches up,
+		{topic("old"), false, 10, "a"},      // batch by batch
+		{topic("b"), false, 11, "b"},        // until there is news
+		{topic("c"), true, 11, "c"},         // the whole at the same place is the same, and as good
+		{[]record.KeyValue{}, true, 12, ""}, // a later whole says what is gone
 	} {
 		next, err := v.WithMetadata(step.rows, step.whole, step.upto)
 		if err != nil {
@@ -51,8 +51,8 @@ func TestViewNeverGoesBack(t *testing.T) {
 // Where all replicas of a partition but one were given up, who leads in an epoch of before does not lead, whatever is
 // heard first.
 func TestViewForgetsLeadersThatWereGivenUp(t *testing.T) {
-	row := func(more string) []partition.KeyValue {
-		return []partition.KeyValue{
+	row := func(more string) []record.KeyValue {
+		return []record.KeyValue{
 			{Key: []byte("topic/a"), Value: []byte(`{"id":[1],"partitions":[{"number":2},{"number":3` + more + `}]}`)},
 		}
 	}

@@ -25,6 +25,7 @@ import (
 	"troupe/actors"
 	"troupe/actors/messages"
 	"troupe/partition"
+	"troupe/partition/controller"
 	"troupe/partition/group"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
@@ -137,7 +138,7 @@ func TestEveryBodyHasAKind(t *testing.T) {
 		known[reflect.TypeOf(key.Request()).String()] = true
 	}
 	n := 0
-	for _, pkg := range []string{"group", "metadata"} {
+	for _, pkg := range []string{"group", "controller"} {
 		for _, f := range parsed(t, "../../partition/"+pkg) {
 			for _, d := range f.Decls {
 				handle, ok := d.(*ast.FuncDecl)
@@ -230,7 +231,7 @@ func TestOffsetCommitHasNameAndID(t *testing.T) {
 
 // A broker whose folder has begun anew says what that was.
 func TestRegistrationAfterBeginningAnew(t *testing.T) {
-	body := &metadata.RegisterBroker{
+	body := &controller.RegisterBroker{
 		Broker: metadata.Broker{ID: 2, StoreID: "c"}, Marks: []uint64{0, 1 << 32},
 		Former: &metadata.FormerStore{
 			StoreID: "b", Marks: []uint64{7 << 32},

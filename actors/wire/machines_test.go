@@ -10,6 +10,7 @@ import (
 	"troupe/actors/messages"
 	"troupe/actors/topology"
 	"troupe/partition"
+	"troupe/partition/controller"
 	"troupe/partition/group"
 	"troupe/partition/metadata"
 )
@@ -27,7 +28,7 @@ func TestMachinesAnswersTravel(t *testing.T) {
 				})
 		},
 		"controller": func() partition.Machine {
-			return metadata.NewController(metadata.ControllerOptions{
+			return controller.New(controller.Options{
 				ClusterID: "c", DefaultPartitions: 1, DefaultReplicationFactor: 1, DeleteTopics: true,
 			})
 		},
@@ -92,7 +93,7 @@ func conversation() []any {
 	return []any{
 		&group.CommitOffsets{Request: commit}, &group.FetchOffsets{All: true}, &group.List{},
 		&group.Describe{}, join, &group.List{}, &group.Describe{}, &group.Delete{},
-		&metadata.RegisterBroker{Broker: metadata.Broker{ID: 1, StoreID: "s"}}, create,
-		&metadata.CreateInternalTopic{Topic: metadata.OffsetsTopic, Partitions: 1, ReplicationFactor: 1},
+		&controller.RegisterBroker{Broker: metadata.Broker{ID: 1, StoreID: "s"}}, create,
+		&controller.CreateInternalTopic{Topic: metadata.OffsetsTopic, Partitions: 1, ReplicationFactor: 1},
 	}
 }

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/partition/controller"
 	"troupe/partition/group"
 	"troupe/partition/kafka"
-	"troupe/partition/metadata"
 )
 
 // values are the bodies of Coordinate and CoordinateAll and the values of Reply, which have kinds of their own: what
@@ -25,12 +25,12 @@ var values = newTable(append(answers,
 	as(32, 0, func(*coder, *group.Delete) {}),
 	as(33, 0, fetchOffsetsFields), // 34 was that topics are gone, which groups see by themselves now
 	as(40, 0, registerBrokerFields),
-	as(41, 0, jsonFields[metadata.CreateInternalTopic]),
-	as(43, 0, jsonFields[metadata.Registered]),
-	as(44, 0, jsonFields[metadata.FenceBroker]),
-	as(45, 0, jsonFields[metadata.ReassignmentsDone]),
-	as(46, 0, jsonFields[metadata.MoveReplicas]),
-	as(61, 0, jsonFields[metadata.RecoverPartitions]),
+	as(41, 0, jsonFields[controller.CreateInternalTopic]),
+	as(43, 0, jsonFields[controller.Registered]),
+	as(44, 0, jsonFields[controller.FenceBroker]),
+	as(45, 0, jsonFields[controller.ReassignmentsDone]),
+	as(46, 0, jsonFields[controller.MoveReplicas]),
+	as(61, 0, jsonFields[controller.RecoverPartitions]),
 	row{kind: 42, typ: reflect.TypeFor[kafka.TopicID](), fields: topicIDFields},
 )...)
 
@@ -130,7 +130,7 @@ func fetchOffsetsFields(c *coder, m *group.FetchOffsets) {
 }
 
 // registerBrokerFields has the id apart: it is the key of the broker's row, and not in it.
-func registerBrokerFields(c *coder, m *metadata.RegisterBroker) {
+func registerBrokerFields(c *coder, m *controller.RegisterBroker) {
 	integer(c, &m.Broker.ID)
 	id := m.Broker.ID
 	jsonFields(c, &m.Broker)

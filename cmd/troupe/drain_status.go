@@ -87,7 +87,7 @@ func (a *clusterAnswers) drainOf(node int32) *drainStatus {
 	s.awaited = slices.Compact(s.awaited)
 	slices.Sort(topics)
 	s.topics = strings.Join(topics, ", ")
-	// Where fewer than three others are there the vote may stay with the last replica (metadata.Quorum)
+	// Where fewer than three others are there the vote may stay with the last replica (controller.Quorum)
 	s.goes = s.goes || s.Voter && (len(takers) >= 3 || s.Replicas == 0 && len(takers) > 0)
 	s.Drained = s.Leaders == 0 && s.Replicas == 0 && !s.Voter
 	return s

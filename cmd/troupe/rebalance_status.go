@@ -70,7 +70,7 @@ func (a *clusterAnswers) spread() *spread {
 }
 
 // nodesToSpread is from how many nodes on single replicas are spread. On two the cluster keeps them together, so that
-// the death of the other one stops nothing (see the package metadata).
+// the death of the other one stops nothing (see the package controller).
 const nodesToSpread = 3
 
 // rebalanceStatus tells how far a rebalance is.

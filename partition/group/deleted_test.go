@@ -13,13 +13,14 @@ import (
 	"troupe/partition/group"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // A lateNode coordinates a group, and hears late of the metadata, by which the group tells which offsets to forget.
 type lateNode struct {
 	t    *testing.T
 	view *topology.View
-	rows []partition.KeyValue // of the group
+	rows []record.KeyValue // of the group
 	g    *group.Group
 }
 
@@ -30,24 +31,24 @@ func newLateNode(t *testing.T) *lateNode {
 }
 
 // topic is the row of a topic with one partition; without a number the topic is deleted.
-func (n *lateNode) topic(name string, id byte, number kafka.PartitionNumber) partition.KeyValue {
+func (n *lateNode) topic(name string, id byte, number kafka.PartitionNumber) record.KeyValue {
 	if number == 0 {
-		return partition.KeyValue{Key: []byte("topic/" + name)}
+		return record.KeyValue{Key: []byte("topic/" + name)}
 	}
 	partitions := []metadata.Partition{{Number: number}}
 	return n.row("topic/"+name, metadata.Topic{ID: kafka.TopicID{id}, Partitions: partitions})
 }
 
-func (n *lateNode) row(key string, value any) partition.KeyValue {
+func (n *lateNode) row(key string, value any) record.KeyValue {
 	v, err := json.Marshal(value)
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	return partition.KeyValue{Key: []byte(key), Value: v}
+	return record.KeyValue{Key: []byte(key), Value: v}
 }
 
 // hears is when rows of the metadata reach the node, next being the partition number that is given next.
-func (n *lateNode) hears(next kafka.PartitionNumber, rows ...partition.KeyValue) {
+func (n *lateNode) hears(next kafka.PartitionNumber, rows ...record.KeyValue) {
 	view, err := n.view.WithMetadata(append(rows, n.row("counter/partition", next)), false, n.view.Upto+1)
 	if err != nil {
 		n.t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // Options is what holds for all groups.
@@ -167,7 +168,7 @@ func (t *turn) refuse(to partition.Ticket, err error) {
 	t.out.Replies = append(t.out.Replies, partition.Reply{Ticket: to, Err: err})
 }
 
-func (t *turn) write(records ...partition.KeyValue) {
+func (t *turn) write(records ...record.KeyValue) {
 	t.out.Records = append(t.out.Records, records...)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // The records of __consumer_offsets, as Kafka has them: a key begins with its version, which says what the record is
@@ -62,7 +63,7 @@ type Committed struct {
 }
 
 // CommittedOffset reads a record of a committed offset; ok is false for a record of another kind.
-func CommittedOffset(kv partition.KeyValue) (c Committed, ok bool) {
+func CommittedOffset(kv record.KeyValue) (c Committed, ok bool) {
 	if len(kv.Key) < 2 || binary.BigEndian.Uint16(kv.Key) > offsetKeyVersion {
 		return Committed{}, false
 	}
@@ -113,7 +114,7 @@ func offsetKey(group string, tp kafka.TopicPartition) []byte {
 	return k.AppendTo(nil)
 }
 
-func offsetRecord(group string, tp kafka.TopicPartition, o offset) partition.KeyValue {
+func offsetRecord(group string, tp kafka.TopicPartition, o offset) record.KeyValue {
 	v := kmsg.OffsetCommitValue{
 		Version: offsetValueVersion, Offset: int64(o.offset), LeaderEpoch: int32(o.leaderEpoch), Metadata: o.metadata,
 		CommitTimestamp: o.committed.UnixMilli(), TopicID: o.topic,
@@ -124,11 +125,11 @@ func offsetRecord(group string, tp kafka.TopicPartition, o offset) partition.Key
 	if !o.expires.IsZero() {
 		v.UnknownTags.Set(expiresTag, binary.BigEndian.AppendUint64(nil, uint64(o.expires.UnixMilli())))
 	}
-	return partition.KeyValue{Key: offsetKey(group, tp), Value: v.AppendTo(nil)}
+	return record.KeyValue{Key: offsetKey(group, tp), Value: v.AppendTo(nil)}
 }
 
-func offsetTombstone(group string, tp kafka.TopicPartition) partition.KeyValue {
-	return partition.KeyValue{Key: offsetKey(group, tp)}
+func offsetTombstone(group string, tp kafka.TopicPartition) record.KeyValue {
+	return record.KeyValue{Key: offsetKey(group, tp)}
 }
 
 func groupKey(group string) []byte {
@@ -136,8 +137,8 @@ func groupKey(group string) []byte {
 	return k.AppendTo(nil)
 }
 
-func groupTombstone(group string) partition.KeyValue {
-	return partition.KeyValue{Key: groupKey(group)}
+func groupTombstone(group string) record.KeyValue {
+	return record.KeyValue{Key: groupKey(group)}
 }
 
 // writeGroup writes down the group with its members and their assignments.
@@ -162,12 +163,12 @@ func (g *membership) writeGroup() {
 		})
 	}
 	g.recorded = true
-	g.write(partition.KeyValue{Key: groupKey(g.id), Value: v.AppendTo(nil)})
+	g.write(record.KeyValue{Key: groupKey(g.id), Value: v.AppendTo(nil)})
 }
 
 // Restore takes over what the records say. A group goes on without a record that can't be read: its members join again,
 // and its other offsets are still good.
-func (g *Group) Restore(now time.Time, rows []partition.KeyValue) (partition.Outcome, error) {
+func (g *Group) Restore(now time.Time, rows []record.KeyValue) (partition.Outcome, error) {
 	g.now = now
 	var unreadable partition.UnreadableRows
 	for _, kv := range rows {
@@ -185,7 +186,7 @@ func (g *Group) Restore(now time.Time, rows []partition.KeyValue) (partition.Out
 	return g.outcome(), nil
 }
 
-func (g *Group) restore(kv partition.KeyValue) error {
+func (g *Group) restore(kv record.KeyValue) error {
 	if binary.BigEndian.Uint16(kv.Key) == groupKeyVersion {
 		g.recorded = true
 		var v kmsg.GroupMetadataValue

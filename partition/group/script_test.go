@@ -17,6 +17,7 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // The scripts in testdata show what a group decides. A line is a request; below it stands what came of it: answers
@@ -95,9 +96,9 @@ func newHarness(o Options) *harness {
 func (h *harness) restart() {
 	h.g = New("g", h.o)
 	h.g.SetSkew(h.ahead, h.behind)
-	var rows []partition.KeyValue
+	var rows []record.KeyValue
 	for _, k := range slices.Sorted(maps.Keys(h.rows)) {
-		rows = append(rows, partition.KeyValue{Key: []byte(k), Value: h.rows[k]})
+		rows = append(rows, record.KeyValue{Key: []byte(k), Value: h.rows[k]})
 	}
 	out, err := h.g.Restore(h.now, rows)
 	var unreadable partition.UnreadableRows
@@ -404,7 +405,7 @@ func (h *harness) take(out partition.Outcome) {
 	}
 }
 
-func (h *harness) record(kv partition.KeyValue) string {
+func (h *harness) record(kv record.KeyValue) string {
 	if kv.Key[1] == groupKeyVersion {
 		if kv.Value == nil {
 			return "no group"
@@ -560,11 +561,11 @@ func TestOffsetRecords(t *testing.T) {
 		if version > 4 {
 			want.Number = 1 << 24
 		}
-		if c, ok := CommittedOffset(partition.KeyValue{Key: []byte(key), Value: []byte(value)}); !ok || c != want {
+		if c, ok := CommittedOffset(record.KeyValue{Key: []byte(key), Value: []byte(value)}); !ok || c != want {
 			t.Errorf("version %d: %+v, %v", version, c, ok)
 		}
 		g := New("g", Options{OffsetsRetention: time.Hour, OffsetsCheckInterval: time.Hour})
-		_, err := g.Restore(time.UnixMilli(900), []partition.KeyValue{{Key: []byte(key), Value: []byte(value)}})
+		_, err := g.Restore(time.UnixMilli(900), []record.KeyValue{{Key: []byte(key), Value: []byte(value)}})
 		o := g.offsets.committed[tp]
 		expires := version == 1 || version == 6
 		if o.topic != want.Topic || o.number != want.Number || expires == o.expires.IsZero() {
@@ -574,7 +575,7 @@ func TestOffsetRecords(t *testing.T) {
 			t.Errorf("version %d restored: %+v, %v", version, o, err)
 		}
 	}
-	if _, ok := CommittedOffset(partition.KeyValue{
+	if _, ok := CommittedOffset(record.KeyValue{
 		Key: []byte(key), Value: []byte("\x00\x05" + string(got.Value[2:])),
 	}); ok {
 		t.Error("a version that is not known was read")

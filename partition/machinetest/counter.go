@@ -9,6 +9,7 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // Count asks a counter to count one more. Answer: *Counted.
@@ -47,7 +48,7 @@ func NewCounter(key string, of kafka.PartitionNumber) *Counter { return &Counter
 func KeyOf(recordKey []byte) (key string, ok bool) { return string(recordKey), true }
 
 // Restore takes over the only row.
-func (c *Counter) Restore(_ time.Time, rows []partition.KeyValue) (out partition.Outcome, err error) {
+func (c *Counter) Restore(_ time.Time, rows []record.KeyValue) (out partition.Outcome, err error) {
 	if len(rows) > 0 {
 		err = json.Unmarshal(rows[0].Value, &c.row)
 	}
@@ -108,7 +109,7 @@ func (c *Counter) write(out *partition.Outcome) {
 	if err != nil {
 		panic(err) // there is nothing in it that JSON does not have
 	}
-	out.Records = []partition.KeyValue{{Key: []byte(c.key), Value: value}}
+	out.Records = []record.KeyValue{{Key: []byte(c.key), Value: value}}
 }
 
 func (c *Counter) ask(out *partition.Outcome) {

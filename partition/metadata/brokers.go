@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -148,3 +149,16 @@ func (i *Image) CheckLevel(id kafka.BrokerID, level int32) error {
 	}
 	return nil
 }
+
+// DrainingConfig is the setting of a broker that says that it is being drained: its replicas, its leadership and its
+// vote on the metadata go to others. It gets new replicas only while it has some and the others are too few.
+const DrainingConfig = "broker.draining"
+
+// Draining tells whether a broker is being drained.
+func (i *Image) Draining(id kafka.BrokerID) bool {
+	return strings.EqualFold(i.Config(brokerResource(id))[DrainingConfig], "true")
+}
+
+// FounderRaftID is the raft id of the metadata partition's first replica, whose node founded the cluster: the only
+// voter at first.
+const FounderRaftID = 1

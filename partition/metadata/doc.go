@@ -1,37 +1,17 @@
-// Package metadata decides about the cluster: which topics, partitions, replicas, brokers, settings and producer ids
-// there are. It is the machine (partition.Machine) of __cluster_metadata, and the image that every node keeps of the
-// rows of that log.
+// Package metadata is what the log of __cluster_metadata says: which topics, partitions, replicas, brokers, settings
+// and producer ids there are. Package controller decides what is written; every node, and every machine, reads it here.
 //
-// The Controller turns requests into rows; it runs where the metadata partition's leader is. An Image is what committed
-// rows say. It is immutable: Apply returns another one, so that any goroutine may read an image that it holds. Rows are
-// JSON under a key that names what they are about (rows.go has the table), because they are few, and a person who
-// reads a log in trouble should need no tool of ours.
+//	controller ──► TopicRow, BrokerRow, … ──► the log ──► Image.Apply ──► the next Image, on every node
 //
-// Raft ids are given here, each once: to a broker's store for the metadata partition, and to each replica of a topic's
-// partition. A broker that comes with another store gets new ones, but for replicas whose votes still count
-// (FormerStore). Rows say what is wished; who votes now is in each partition's own log, and its leader works toward the
-// wish. A replica that is not wished for any more stays in the row until somebody has told that the leader did without
-// it. Quorum is the wish for the metadata partition, which has no row.
+// An Image is what committed rows say. It is immutable: Apply returns another one, so that any goroutine may read an
+// image that it holds. Rows are JSON under a key that names what they are about (rows.go has the table), because they
+// are few, and a person who reads a log in trouble should need no tool of ours.
 //
-// Where a partition's majority is lost for ever, one replica goes on (RecoverPartitions); where the metadata's own is,
-// the brokers that are given up are lost in their rows, which stand in the log of the replica that goes on. Numbers and
-// ids that the lost ones may have given are passed over from then on.
-//
-// A topic grows where nobody has said how many replicas it has: each partition has one while there are fewer than three
-// brokers, and three from then on. It never has two, which would stop with either broker. Both new replicas come in one
-// reassignment, and neither votes before both can. No replica is given up because a broker is away.
-//
-// A broker that is being drained counts as long as it has replicas. Where the others are too few it keeps those that it
-// has, and gets new ones: a topic that is made while one of three is drained has three replicas, like those that were
-// there. They go with the others when another broker comes. A broker whose drain has left it without any replica gets
-// none any more.
-//
-// Moves are reassignments that nobody asks for: of brokers that are being drained, and of topics that grow. A broker
-// that is being drained is one with a setting.
+// What nodes have to decide without a controller is here too: whether a data folder is an older copy (marks.go), and
+// the rows with which the log goes on when its own majority is lost (recover.go).
 //
 // Who leads a partition is not metadata: raft decides it, and nodes tell each other (actors/topology, Router). Nor is
 // who is alive: Fenced is what a broker, or another one for it, has said.
 //
-// The package imports partition and what lies below it. It knows no clock and no randomness: topic ids come from the
-// request's Nonce.
+// The package imports partition/consensus and the nouns below it. It knows no clock and no randomness.
 package metadata

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strconv"
 
-	"troupe/partition"
 	"troupe/partition/config"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
-// An Image is the cluster's metadata at one offset of its log. It never changes, but for a controller's own; what its
+// An Image is the cluster's metadata at one offset of its log. It never changes, but for a draft; what its
 // methods return is shared and read only, and stays as it is.
 type Image struct {
 	clusterID string
@@ -37,14 +37,6 @@ type Topic struct {
 	// many they should have. In rows of a time when clusters had one node it is nil: troupe's own topics grow, and
 	// those of users stay as they are.
 	Grows *bool `json:"grows,omitempty"`
-}
-
-// grows tells whether the topic's partitions get more replicas by themselves.
-func (t *Topic) grows() bool {
-	if t.Grows == nil {
-		return t.Internal
-	}
-	return *t.Grows
 }
 
 // A Resource is what settings belong to.
@@ -80,6 +72,13 @@ func NewImage() *Image {
 		unfinished: map[kafka.PartitionNumber]bool{},
 		recovered:  map[kafka.PartitionNumber]bool{},
 	}
+}
+
+// NewDraft returns the image of an empty log, and a function that applies rows to it in place. It is for the
+// controller, which may make thousands of topics for one request, and must not hand the image to anybody else.
+func NewDraft() (draft *Image, apply func([]record.KeyValue) error) {
+	draft = NewImage()
+	return draft, draft.applyAll
 }
 
 // ClusterID returns the cluster's id, 22 characters as Kafka writes them; empty before the first row.
@@ -123,6 +122,12 @@ func (i *Image) NextPartition() kafka.PartitionNumber {
 	return kafka.PartitionNumber(i.counter(nextPartition, firstPartition))
 }
 
+// NextProducerID is the first producer id that no controller has set aside.
+func (i *Image) NextProducerID() int64 { return i.counter(nextProducer, 0) }
+
+// NextRaftID is the first raft id that no replica of the metadata partition has had; 0 before the founder registers.
+func (i *Image) NextRaftID() int64 { return i.counter(nextReplica, 0) }
+
 // IsDeleted tells whether the partition that had the number is gone for ever. One that the image does not have may be
 // new; it is gone where its number had been given by then, because none is given twice.
 func (i *Image) IsDeleted(number kafka.PartitionNumber) bool {
@@ -149,7 +154,7 @@ func (i *Image) DeletedSince(earlier *Image) (ids []kafka.TopicID) {
 func (i *Image) Config(r Resource) map[string]string { return i.configs[r] }
 
 // Apply returns the image after the rows. The receiver is left as it was.
-func (i *Image) Apply(rows []partition.KeyValue) (*Image, error) {
+func (i *Image) Apply(rows []record.KeyValue) (*Image, error) {
 	next := &Image{
 		clusterID: i.clusterID,
 		topics:    maps.Clone(i.topics),
@@ -162,12 +167,19 @@ func (i *Image) Apply(rows []partition.KeyValue) (*Image, error) {
 		unfinished: maps.Clone(i.unfinished),
 		recovered:  maps.Clone(i.recovered),
 	}
-	for _, kv := range rows {
-		if err := next.apply(kv); err != nil {
-			return nil, err
-		}
+	if err := next.applyAll(rows); err != nil {
+		return nil, err
 	}
 	return next, nil
+}
+
+func (i *Image) applyAll(rows []record.KeyValue) error {
+	for _, kv := range rows {
+		if err := i.apply(kv); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // TopicConfig returns what a topic's settings come to on a broker, which was started with the given ones. For a topic

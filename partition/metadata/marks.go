@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"troupe/partition/consensus"
 	"troupe/partition/kafka"
 )
 
@@ -49,4 +50,22 @@ func (b *Broker) CheckMemory(storeID string, incarnation uint64, marks []uint64)
 	}
 	return kafka.Errorf(kerr.StaleBrokerEpoch, "node %d was reverted while it ran, such as a virtual machine to a "+
 		"snapshot of its disk and its memory: it lacks what it has done since; start it again", b.ID)
+}
+
+// A FormerStore is what a data folder was before it became another store.
+type FormerStore struct {
+	StoreID string   `json:"store"`
+	Marks   []uint64 `json:"marks"`
+	// Replicas are those whose logs the folder still holds, and Partitions their partitions, which is all that an
+	// earlier version says, and understands.
+	Replicas   []FormerReplica         `json:"replicas,omitempty"`
+	Partitions []kafka.PartitionNumber `json:"partitions,omitempty"`
+}
+
+// A FormerReplica is whose log a folder holds (consensus.HardState). Its raft id is 0 where a version has written it
+// that did not note that, nor which recovery it has gone through.
+type FormerReplica struct {
+	Number kafka.PartitionNumber `json:"number"`
+	RaftID uint64                `json:"raft,omitempty"`
+	Since  consensus.Term        `json:"since,omitempty"`
 }

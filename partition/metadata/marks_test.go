@@ -3,8 +3,6 @@ package metadata
 import (
 	"slices"
 	"testing"
-
-	"troupe/partition/kafka"
 )
 
 // mark is the one of a number, as one of several folders has given it.
@@ -61,40 +59,5 @@ func TestAddMark(t *testing.T) {
 	}
 	if want := []uint64{0, mark(3, 1), mark(4, 2), mark(6, 3)}; !slices.Equal(marks, want) {
 		t.Errorf("there are %x, want %x", marks, want)
-	}
-}
-
-// Who comes with an older copy of a folder is not registered with it. With another store id it has new raft ids, and no
-// claim to what its replicas were.
-func TestOlderCopyIsNotRegistered(t *testing.T) {
-	l := newLab(t, 1, 2, 3)
-	q := topic("t", -1)
-	q.NumPartitions, q.ReplicationFactor = 1, 3
-	l.create(q)
-	const refused = "STALE_BROKER_EPOCH: the data folder of node 2 (store s2) is an older copy, " +
-		"such as a restored backup: the node has run since with what this copy lacks"
-	for i, s := range []struct {
-		store string
-		marks []uint64
-		want  string
-	}{
-		{"s2", []uint64{0, mark(1, 1)}, "2, written"},
-		{"s2", []uint64{0, mark(1, 1)}, "2"},
-		{"s2", []uint64{0, mark(1, 1), mark(2, 1)}, "2, written"},
-		{"s2", []uint64{0, mark(1, 1), mark(2, 2)}, refused},
-		{"s2", []uint64{0, mark(1, 1), mark(2, 2), mark(3, 2)}, refused},
-		{"s2", []uint64{0, mark(1, 1), mark(2, 1), mark(3, 1), mark(4, 1)}, "2, written"},
-		{"s2", nil, "2, written"}, // by a version without marks
-		{"s2", []uint64{0, mark(1, 1), mark(2, 1), mark(3, 1), mark(4, 1), mark(5, 1)}, "2, written"},
-		{"new", []uint64{0, mark(1, 3)}, "4, written"},
-	} {
-		q := &RegisterBroker{Broker: Broker{ID: 2, StoreID: s.store, Host: "h"}, Marks: s.marks}
-		if got := said(l.ask(q)); got != s.want {
-			t.Errorf("step %d: %q, want %q", i, got, s.want)
-		}
-		l.restart()
-	}
-	if r, _ := l.c.image.Topic("t").Partitions[0].ReplicaOn(kafka.BrokerID(2)); r.RaftID != 4 {
-		t.Errorf("its replica is %d", r.RaftID)
 	}
 }

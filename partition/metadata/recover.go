@@ -8,69 +8,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"troupe/partition"
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
 	"troupe/partition/record"
 )
 
-// RecoverPartitions says that of some partitions all replicas but those on a broker are given up, because most of their
-// voters are lost for ever. All others get new raft ids, and the rows say which terms are of before, so that what comes
-// back with the old ones is no replica of theirs any more. A reassignment goes on toward what was wished for. Its
-// answer is nil. The broker's replicas are made the only voters after that, and not before: what their rows wish for
-// would name the lost ones. It is refused as a whole where one of them was given up itself.
-type RecoverPartitions struct {
-	Broker    kafka.BrokerID
-	Survivors []Survivor
-}
-
-// A Survivor is the replica of a partition that is to go on alone.
-type Survivor struct {
-	Number kafka.PartitionNumber
-	RaftID uint64
-	Term   consensus.Term // as it knows
-}
-
 // SurvivorLevel is the feature level from which on a broker understands rows that name a survivor. An older one would
 // let given-up replicas vote, or, as the controller, lose what such a row says. So partitions are not recovered while
 // one is there, and none is taken while there are such rows.
 const SurvivorLevel = 2
-
-func (c *Controller) recoverPartitions(out *partition.Outcome, q *RecoverPartitions) error {
-	for _, b := range c.image.Brokers() {
-		if !b.Fenced && b.Level < SurvivorLevel {
-			return kafka.Errorf(kerr.UnsupportedVersion,
-				"Broker %d is of an older version (feature level %d), which does not know of partitions that are "+
-					"recovered; start this version there first.", b.ID, b.Level)
-		}
-	}
-	e := c.image.edit()
-	for _, s := range q.Survivors {
-		tp, ok := c.image.NameOf(s.Number)
-		if !ok {
-			return kafka.Errorf(kerr.UnknownTopicOrPartition, "There is no partition of number %d.", s.Number)
-		}
-		p := e.partition(tp)
-		switch r, ok := p.ReplicaOn(q.Broker); {
-		case !ok:
-			return kafka.Errorf(kerr.InvalidRequest, "Broker %d has no replica of %v.", q.Broker, tp)
-		case r.RaftID != s.RaftID:
-			return kafka.Errorf(kerr.InvalidRequest,
-				"The replica of %v on broker %d was given up: another one goes on.", tp, q.Broker)
-		}
-		*p = p.recovered(q.Broker, s, c.image.unheardRaftIDs())
-	}
-	c.write(out, e.rows()...)
-	return nil
-}
-
-// recovered returns the partition with new raft ids for all replicas but that on a broker. What is left of earlier
-// reassignments elsewhere is gone.
-func (p Partition) recovered(on kafka.BrokerID, s Survivor, free uint64) Partition {
-	p.Survivor, p.Since = s.RaftID, max(p.Since, consensus.RecoveredSince(s.Term))
-	p.renew(func(id kafka.BrokerID) bool { return id != on }, free)
-	return p
-}
 
 // A Recovery is one of the metadata: the cluster went on without most of its voters.
 type Recovery struct {
@@ -122,11 +68,6 @@ const (
 // ApartMicros is how long two recoveries of the metadata are apart at least, as their times say.
 const ApartMicros = 1_000_000_000
 
-// unheardRaftIDs returns the first raft id that no replica of any partition had had when the metadata was recovered
-// last, 0 where it never was. A leader may count on a replica of which the metadata has not heard: another one with its
-// raft id would have its vote, and not its records.
-func (i *Image) unheardRaftIDs() uint64 { return uint64(i.RecoveredMicros()) }
-
 // UnheardTerms returns the first term that no partition had had when the metadata was recovered last, 0 where it never
 // was. A lost majority may have recovered partitions, and clients have seen the epochs. The random part is that of the
 // partitions' numbers.
@@ -144,13 +85,13 @@ const recordsMax = 64 << 20
 
 // Read returns the image after batches of the metadata log.
 func (i *Image) Read(batches []record.Batch) (*Image, error) {
-	var rows []partition.KeyValue
+	var rows []record.KeyValue
 	for _, b := range batches {
 		for r, err := range b.Records(recordsMax) {
 			if err != nil {
 				return nil, err
 			}
-			rows = append(rows, partition.KeyValue{Key: r.Key, Value: r.Value})
+			rows = append(rows, record.KeyValue{Key: r.Key, Value: r.Value})
 		}
 	}
 	return i.Apply(rows)
@@ -188,7 +129,7 @@ func (i *Image) CheckFork(id kafka.BrokerID, recovered int64) error {
 // The clock may be behind that of the last recovery, after which others have given numbers of which nobody here has
 // heard, or have gone on as well. So the recovery counts as one of a while after the last one at least, by a random
 // part. That is drawn for it, below ApartMicros.
-func (i *Image) GiveUp(ids []kafka.BrokerID, micros, random int64) (rows []partition.KeyValue) {
+func (i *Image) GiveUp(ids []kafka.BrokerID, micros, random int64) (rows []record.KeyValue) {
 	if last := i.RecoveredMicros(); last != 0 {
 		micros = max(micros, last+ApartMicros+random)
 	}
@@ -206,7 +147,7 @@ func (i *Image) GiveUp(ids []kafka.BrokerID, micros, random int64) (rows []parti
 		}
 		lost := *b
 		lost.Lost, lost.Fenced, lost.RaftID = true, true, 0
-		rows = append(rows, brokerRow(&lost))
+		rows = append(rows, BrokerRow(&lost))
 	}
 	return rows
 }

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // The rows of the metadata log. A row without a value deletes what the key names.
@@ -40,33 +40,60 @@ const (
 	firstPartition = int64(kafka.MetadataPartition) + 1
 )
 
-type clusterRow struct {
+type clusterValue struct {
 	ID string `json:"id"`
 }
 
 var kindNames = map[ResourceKind]string{TopicResource: "topic", BrokerResource: "broker", GroupResource: "group"}
 
-func row(key string, value any) partition.KeyValue {
+func row(key string, value any) record.KeyValue {
 	v, err := json.Marshal(value)
 	if err != nil {
 		panic(err) // rows hold nothing that JSON has no form for
 	}
-	return partition.KeyValue{Key: []byte(key), Value: v}
+	return record.KeyValue{Key: []byte(key), Value: v}
 }
 
-func tombstone(key string) partition.KeyValue { return partition.KeyValue{Key: []byte(key)} }
+func tombstone(key string) record.KeyValue { return record.KeyValue{Key: []byte(key)} }
 
-func topicRow(t *Topic) partition.KeyValue   { return row(topicPrefix+t.Name, t) }
-func brokerRow(b *Broker) partition.KeyValue { return row(brokerKey(b.ID), b) }
-func counterRow(name string, next int64) partition.KeyValue {
-	return row(counterPrefix+name, next)
+// ClusterRow is the row that gives the cluster its id.
+func ClusterRow(id string) record.KeyValue { return row(clusterKey, clusterValue{id}) }
+
+// TopicRow is the row of a topic and all its partitions.
+func TopicRow(t *Topic) record.KeyValue { return row(topicPrefix+t.Name, t) }
+
+// TopicTombstones are the rows that delete a topic and its settings.
+func TopicTombstones(name string) []record.KeyValue {
+	return []record.KeyValue{tombstone(topicPrefix + name), ConfigRow(Resource{TopicResource, name}, nil)}
 }
+
+// BrokerRow is the row of a broker.
+func BrokerRow(b *Broker) record.KeyValue { return row(brokerKey(b.ID), b) }
+
+// BrokerTombstones are the rows that delete a broker and its settings.
+func BrokerTombstones(id kafka.BrokerID) []record.KeyValue {
+	return []record.KeyValue{tombstone(brokerKey(id)), ConfigRow(brokerResource(id), nil)}
+}
+
+// NextPartitionRow is the row that sets Image.NextPartition.
+func NextPartitionRow(next kafka.PartitionNumber) record.KeyValue {
+	return counterRow(nextPartition, int64(next))
+}
+
+// NextProducerIDRow is the row that sets Image.NextProducerID.
+func NextProducerIDRow(next int64) record.KeyValue { return counterRow(nextProducer, next) }
+
+// NextRaftIDRow is the row that sets Image.NextRaftID.
+func NextRaftIDRow(next int64) record.KeyValue { return counterRow(nextReplica, next) }
+
+func counterRow(name string, next int64) record.KeyValue { return row(counterPrefix+name, next) }
 
 func brokerKey(id kafka.BrokerID) string { return brokerPrefix + strconv.Itoa(int(id)) }
 
 func configKey(r Resource) string { return configPrefix + kindNames[r.Kind] + "/" + r.Name }
 
-func configRow(r Resource, values map[string]string) partition.KeyValue {
+// ConfigRow is the row of all settings that were made for a resource.
+func ConfigRow(r Resource, values map[string]string) record.KeyValue {
 	if len(values) == 0 {
 		return tombstone(configKey(r))
 	}
@@ -74,7 +101,7 @@ func configRow(r Resource, values map[string]string) partition.KeyValue {
 }
 
 // apply changes the image, whose maps nobody else has yet, by one row.
-func (i *Image) apply(kv partition.KeyValue) error {
+func (i *Image) apply(kv record.KeyValue) error {
 	key := string(kv.Key)
 	kind, name, _ := strings.Cut(key, "/")
 	read := func(into any) error {
@@ -85,7 +112,7 @@ func (i *Image) apply(kv partition.KeyValue) error {
 	}
 	switch kind + "/" {
 	case clusterKey + "/":
-		var c clusterRow
+		var c clusterValue
 		if err := read(&c); err != nil {
 			return err
 		}

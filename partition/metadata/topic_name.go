@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,10 +13,6 @@ const (
 	MetadataTopic = "__cluster_metadata"
 	OffsetsTopic  = "__consumer_offsets"
 )
-
-// isInternal tells by a topic's name whether it is one of troupe's own, whoever made it, as Kafka does
-// (org.apache.kafka.common.internals.Topic).
-func (c *Controller) isInternal(name string) bool { return slices.Contains(c.o.InternalTopics, name) }
 
 // topicNameMax is how long a topic's name may be, as in Kafka, where it had to fit a folder's name.
 const topicNameMax = 249
@@ -51,36 +46,4 @@ func CheckNewTopicName(name string) error {
 		return kafka.Errorf(kerr.InvalidRequest, "Creation of internal topic %s is prohibited.", name)
 	}
 	return CheckTopicName(name)
-}
-
-// collisions finds existing topics whose names differ in nothing but '.' and '_', which Kafka's metrics can't tell
-// apart. It looks through the topics once for a request.
-type collisions struct {
-	image *Image
-	names map[string]string // the first name of those that are alike, by what they have in common
-}
-
-func plainName(name string) string { return strings.ReplaceAll(name, ".", "_") }
-
-// with returns an existing topic with which that of a new name would collide, empty for none.
-func (x *collisions) with(name string) string {
-	plain := plainName(name)
-	if !strings.Contains(plain, "_") {
-		return ""
-	}
-	if x.names == nil {
-		x.names = make(map[string]string, len(x.image.topics))
-		for name := range x.image.topics {
-			x.add(name)
-		}
-	}
-	return x.names[plain]
-}
-
-// add takes in a topic that has been created.
-func (x *collisions) add(name string) {
-	plain := plainName(name)
-	if first, ok := x.names[plain]; x.names != nil && (!ok || name < first) {
-		x.names[plain] = name
-	}
 }

@@ -6,7 +6,7 @@ import (
 
 	"troupe/actors/cluster"
 	"troupe/actors/messages"
-	"troupe/partition/metadata"
+	"troupe/partition/controller"
 )
 
 // A node stands still for a while, and the others fence it. The controller registers it again, and it is cut off once
@@ -27,7 +27,7 @@ func TestFencedBeforeItHasHeardOfItsRegistration(t *testing.T) {
 		again := false
 		other.sabotage = func(kind, _ string, message any) bool {
 			if m, ok := message.(*messages.Reply); ok && kind == "node" && !again {
-				if _, again = m.Value.(*metadata.Registered); again {
+				if _, again = m.Value.(*controller.Registered); again {
 					s.st.AfterFunc(0, func() { s.net.isolate(other, away) })
 				}
 			}

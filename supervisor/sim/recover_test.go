@@ -10,6 +10,7 @@ import (
 	"troupe/actors/messages"
 	"troupe/partition"
 	"troupe/partition/consensus"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 	"troupe/partition/record"
@@ -46,8 +47,8 @@ func interruptRecovery(t *testing.T, s *simulation, again kafka.BrokerID) {
 	s.until("the topic has its replicas", inSync(3))
 	held, _ := row(one).ReplicaOn(1)
 	epoch := leader(one).Epoch
-	survivor := metadata.Survivor{Number: row(one).Number, RaftID: held.RaftID, Term: consensus.Term(epoch)}
-	s.ask(&metadata.RecoverPartitions{Broker: 1, Survivors: []metadata.Survivor{survivor}})
+	survivor := controller.Survivor{Number: row(one).Number, RaftID: held.RaftID, Term: consensus.Term(epoch)}
+	s.ask(&controller.RecoverPartitions{Broker: 1, Survivors: []controller.Survivor{survivor}})
 	s.until("all have heard of it", func() bool {
 		return !slices.ContainsFunc(s.nodes, func(n *simNode) bool { return row(n).Since == 0 })
 	})
@@ -85,7 +86,7 @@ func interruptRecovery(t *testing.T, s *simulation, again kafka.BrokerID) {
 	}
 	held, _ = row(goesOn).ReplicaOn(again)
 	survivor.RaftID, survivor.Term = held.RaftID, row(goesOn).Since+consensus.RecoveredTerms
-	s.ask(&metadata.RecoverPartitions{Broker: again, Survivors: []metadata.Survivor{survivor}})
+	s.ask(&controller.RecoverPartitions{Broker: again, Survivors: []controller.Survivor{survivor}})
 	s.until("its node has heard of it", func() bool { return row(goesOn).Since > survivor.Term })
 	reply := messages.ReplyTo{PID: goesOn.tree.Balance}
 	q := &cluster.RecoverReplica{Number: survivor.Number, Request: &messages.RecoverReplica{Reply: reply}}
@@ -119,8 +120,8 @@ func (s *simulation) recoverOrders(before func(), on ...kafka.BrokerID) *simReco
 	s.until("the topic has its replicas", x.inSync)
 	before()
 	x.number = x.row().Number
-	q := metadata.Survivor{Number: x.number, RaftID: 1, Term: consensus.Term(x.leader().Epoch)}
-	s.ask(&metadata.RecoverPartitions{Broker: on[0], Survivors: []metadata.Survivor{q}})
+	q := controller.Survivor{Number: x.number, RaftID: 1, Term: consensus.Term(x.leader().Epoch)}
+	s.ask(&controller.RecoverPartitions{Broker: on[0], Survivors: []controller.Survivor{q}})
 	s.until("nobody leads", func() bool { return x.row().Since != 0 && x.leader().Replica == nil })
 	s.pass(5 * time.Second)
 	tree := x.survivor.tree
@@ -233,8 +234,8 @@ func TestRecoveryOfWhatIsBack(t *testing.T) {
 		x := &simRecovered{s: s, survivor: s.nodes[1]}
 		s.until("it is led", func() bool { return x.row() != nil && x.leader().Replica != nil })
 		x.number = x.row().Number
-		q := metadata.Survivor{Number: x.number, RaftID: 1, Term: consensus.Term(x.leader().Epoch)}
-		s.ask(&metadata.RecoverPartitions{Broker: 2, Survivors: []metadata.Survivor{q}})
+		q := controller.Survivor{Number: x.number, RaftID: 1, Term: consensus.Term(x.leader().Epoch)}
+		s.ask(&controller.RecoverPartitions{Broker: 2, Survivors: []controller.Survivor{q}})
 		s.until("nobody leads", func() bool { return x.row().Since != 0 && x.leader().Replica == nil })
 		tree := x.survivor.tree
 		goOn := &messages.RecoverReplica{Reply: messages.ReplyTo{PID: tree.Balance}}

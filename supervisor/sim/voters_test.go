@@ -10,6 +10,7 @@ import (
 
 	"troupe/actors/cluster"
 	"troupe/actors/messages"
+	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 )
@@ -98,13 +99,13 @@ func replaceVoters(t *testing.T, s *simulation) {
 	if took := s.st.Now().Sub(died); took > time.Second {
 		t.Errorf("it was fenced after %v", took)
 	}
-	s.pass(metadata.VoterSilentMax - 20*time.Second)
+	s.pass(controller.VoterSilentMax - 20*time.Second)
 	if _, got := s.voters(); !slices.Equal(got, voters) {
 		t.Fatalf("the voters are %v after %v, and were %v", got, s.st.Now().Sub(died), voters)
 	}
 	leader = s.untilVoters("another node votes in its place", later...)
-	const most = metadata.VoterSilentMax + 2*cluster.ReviewEvery
-	if took := s.st.Now().Sub(died); took < metadata.VoterSilentMax || took > most {
+	const most = controller.VoterSilentMax + 2*cluster.ReviewEvery
+	if took := s.st.Now().Sub(died); took < controller.VoterSilentMax || took > most {
 		t.Errorf("it was replaced after %v", took)
 	}
 	dead.boot()

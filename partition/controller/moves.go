@@ -1,10 +1,11 @@
-package metadata
+package controller
 
 import (
 	"cmp"
 	"slices"
 
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // movesMax is how many partitions may be on their way by a reassignment that the cluster began by itself. Those that
@@ -24,7 +25,7 @@ type Move struct {
 // partition has none in the rack, then where there are few. What somebody has reassigned is left alone until that is
 // done, and so is a partition that nobody leads. Where there is no other broker a replica stays where it is: none is
 // given up because a broker is away or being drained.
-func (i *Image) Moves(q *MoveReplicas) []Move {
+func Moves(i *metadata.Image, q *MoveReplicas) []Move {
 	m := newMover(i, q)
 	for _, urgent := range []bool{true, false} {
 		for _, t := range i.Topics() {
@@ -33,8 +34,8 @@ func (i *Image) Moves(q *MoveReplicas) []Move {
 					return m.moves
 				}
 				p := &t.Partitions[index]
-				if settled := !p.Automatic && (len(p.Replicas) >= factorMax || !t.grows()); m.isUrgent(p) == urgent &&
-					(urgent || !settled) {
+				settled := !p.Automatic && (len(p.Replicas) >= factorMax || !growsByItself(t))
+				if m.isUrgent(p) == urgent && (urgent || !settled) {
 					m.look(t, int32(index))
 				}
 			}
@@ -45,8 +46,8 @@ func (i *Image) Moves(q *MoveReplicas) []Move {
 
 // A mover looks for moves, one partition after the other, and counts them into what each broker will have.
 type mover struct {
-	image               *Image
-	takers              []*Broker // that are there
+	image               *metadata.Image
+	takers              []*metadata.Broker // that are there
 	draining            map[kafka.BrokerID]bool
 	leaderless          map[kafka.PartitionNumber]bool
 	replicas, preferred map[kafka.BrokerID]int
@@ -54,7 +55,7 @@ type mover struct {
 	moves               []Move
 }
 
-func newMover(i *Image, q *MoveReplicas) *mover {
+func newMover(i *metadata.Image, q *MoveReplicas) *mover {
 	m := &mover{
 		image: i, draining: map[kafka.BrokerID]bool{}, leaderless: map[kafka.PartitionNumber]bool{},
 		replicas: map[kafka.BrokerID]int{}, preferred: map[kafka.BrokerID]int{}, left: movesMax,
@@ -66,11 +67,11 @@ func newMover(i *Image, q *MoveReplicas) *mover {
 	for _, b := range i.Brokers() {
 		m.draining[b.ID] = i.Draining(b.ID)
 	}
-	m.takers = slices.DeleteFunc(i.takers(), func(b *Broker) bool { return isAway(b.ID) })
+	m.takers = slices.DeleteFunc(takers(i), func(b *metadata.Broker) bool { return isAway(b.ID) })
 	for _, t := range i.Topics() {
 		for index := range t.Partitions {
 			p := &t.Partitions[index]
-			m.count(p.wishedBrokers(), 1)
+			m.count(wishedBrokers(p), 1)
 			if p.Automatic && !m.leaderless[p.Number] && !slices.ContainsFunc(p.Adding, isAway) {
 				m.left--
 			}
@@ -88,8 +89,8 @@ func (m *mover) count(brokers []kafka.BrokerID, n int) {
 }
 
 // isUrgent tells whether a partition has, or is to have, replicas where they should not be.
-func (m *mover) isUrgent(p *Partition) bool {
-	return slices.ContainsFunc(p.Replicas, func(r Replica) bool { return m.draining[r.Broker] }) ||
+func (m *mover) isUrgent(p *metadata.Partition) bool {
+	return slices.ContainsFunc(p.Replicas, func(r metadata.Replica) bool { return m.draining[r.Broker] }) ||
 		slices.ContainsFunc(p.Adding, func(id kafka.BrokerID) bool { return !m.stands(id) })
 }
 
@@ -100,13 +101,13 @@ func (m *mover) stands(id kafka.BrokerID) bool {
 }
 
 // look notes the move that a partition needs, if it needs one.
-func (m *mover) look(t *Topic, index int32) {
+func (m *mover) look(t *metadata.Topic, index int32) {
 	p := &t.Partitions[index]
 	if m.leaderless[p.Number] || p.Reassigning() && !p.Automatic {
 		return
 	}
-	now := p.wishedBrokers()
-	to := m.target(p, t.grows())
+	now := wishedBrokers(p)
+	to := m.target(p, growsByItself(t))
 	if slices.Equal(slices.Sorted(slices.Values(to)), slices.Sorted(slices.Values(now))) {
 		return
 	}
@@ -119,8 +120,8 @@ func (m *mover) look(t *Topic, index int32) {
 
 // target returns the brokers that should have a partition's replicas. It begins from those that had them before a
 // reassignment that is under way, and keeps of that what may go on.
-func (m *mover) target(p *Partition, grows bool) []kafka.BrokerID {
-	originals := brokersOf(p.originals())
+func (m *mover) target(p *metadata.Partition, grows bool) []kafka.BrokerID {
+	originals := brokersOf(originalsOf(p))
 	adding := slices.DeleteFunc(slices.Clone(p.Adding), func(id kafka.BrokerID) bool { return !m.stands(id) })
 	next := func(chosen []kafka.BrokerID) kafka.BrokerID {
 		if len(adding) > 0 {
@@ -161,8 +162,8 @@ func (m *mover) target(p *Partition, grows bool) []kafka.BrokerID {
 // ungrown returns the brokers of a partition that can't have three replicas now: those that it would have if it did
 // not grow. Where it is on the way to three it waits for the broker that is away, unless one of them is to go for
 // good. None of the new replicas votes before all can, so that the partition needs none of them meanwhile.
-func (m *mover) ungrown(p *Partition, to []kafka.BrokerID) []kafka.BrokerID {
-	now := p.wishedBrokers()
+func (m *mover) ungrown(p *metadata.Partition, to []kafka.BrokerID) []kafka.BrokerID {
+	now := wishedBrokers(p)
 	if len(now) < factorMax || slices.ContainsFunc(now, func(id kafka.BrokerID) bool { return m.draining[id] }) {
 		return to
 	}
@@ -177,11 +178,12 @@ func (m *mover) pick(chosen []kafka.BrokerID) kafka.BrokerID {
 			inRack[b.Rack]++
 		}
 	}
-	rest := slices.DeleteFunc(slices.Clone(m.takers), func(b *Broker) bool { return slices.Contains(chosen, b.ID) })
+	rest := slices.DeleteFunc(slices.Clone(m.takers),
+		func(b *metadata.Broker) bool { return slices.Contains(chosen, b.ID) })
 	if len(rest) == 0 {
 		return kafka.NoBroker
 	}
-	return slices.MinFunc(rest, func(a, b *Broker) int {
+	return slices.MinFunc(rest, func(a, b *metadata.Broker) int {
 		return cmp.Or(cmp.Compare(inRack[a.Rack], inRack[b.Rack]), cmp.Compare(m.replicas[a.ID], m.replicas[b.ID]),
 			cmp.Compare(a.ID, b.ID))
 	}).ID
@@ -189,8 +191,8 @@ func (m *mover) pick(chosen []kafka.BrokerID) kafka.BrokerID {
 
 // choosePreferred puts in front the broker that is preferred least, where the partition gets more replicas or its
 // preferred leader goes.
-func (m *mover) choosePreferred(p *Partition, to []kafka.BrokerID) {
-	if originals := p.originals(); len(to) == len(originals) && to[0] == originals[0].Broker {
+func (m *mover) choosePreferred(p *metadata.Partition, to []kafka.BrokerID) {
+	if originals := originalsOf(p); len(to) == len(originals) && to[0] == originals[0].Broker {
 		return
 	}
 	first := 0
@@ -204,7 +206,7 @@ func (m *mover) choosePreferred(p *Partition, to []kafka.BrokerID) {
 	to[0] = id
 }
 
-func brokersOf(replicas []Replica) []kafka.BrokerID {
+func brokersOf(replicas []metadata.Replica) []kafka.BrokerID {
 	out := make([]kafka.BrokerID, len(replicas))
 	for i, r := range replicas {
 		out[i] = r.Broker
@@ -212,4 +214,4 @@ func brokersOf(replicas []Replica) []kafka.BrokerID {
 	return out
 }
 
-func (p *Partition) wishedBrokers() []kafka.BrokerID { return brokersOf(p.Wish()) }
+func wishedBrokers(p *metadata.Partition) []kafka.BrokerID { return brokersOf(p.Wish()) }

@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"fmt"
@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/partition"
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 	"troupe/partition/record"
 )
 
@@ -73,7 +73,8 @@ func TestRecoverPartitions(t *testing.T) {
 			{alter(4), "written", ""}, {reached(4), "written", "4:4"},
 			{recoverOn(4, 4, 7), "written", "4:4 since 50007 but 4"},
 			{
-				&RegisterBroker{Broker: Broker{ID: 4, StoreID: "found", Level: SurvivorLevel}}, "7, written",
+				&RegisterBroker{Broker: metadata.Broker{ID: 4, StoreID: "found", Level: metadata.SurvivorLevel}},
+				"7, written",
 				"4:5 since 50007 but 4",
 			},
 			{recoverOn(4, 5, 1), "written", "4:5 since 50007 but 5"},
@@ -144,7 +145,7 @@ func TestRecoverBesideOlderVersion(t *testing.T) {
 	if got := register(1); got != want {
 		t.Errorf("%q when it comes back", got)
 	}
-	if got := register(SurvivorLevel); got != "2, written" {
+	if got := register(metadata.SurvivorLevel); got != "2, written" {
 		t.Errorf("%q when it comes back upgraded", got)
 	}
 }
@@ -154,7 +155,7 @@ func (l *lab) upgrade(brokers ...kafka.BrokerID) {
 	l.t.Helper()
 	for _, id := range brokers {
 		b := *l.c.image.Broker(id)
-		b.Level = SurvivorLevel
+		b.Level = metadata.SurvivorLevel
 		if _, err, _ := l.ask(&RegisterBroker{Broker: b}); err != nil {
 			l.t.Fatal(err)
 		}
@@ -162,7 +163,7 @@ func (l *lab) upgrade(brokers ...kafka.BrokerID) {
 }
 
 // sinceOf says which terms were given up, and of which replica not.
-func sinceOf(p *Partition) string {
+func sinceOf(p *metadata.Partition) string {
 	if p.Since == 0 {
 		return ""
 	}
@@ -172,9 +173,10 @@ func sinceOf(p *Partition) string {
 // Who has registered in a part of the log that is not known to be committed is known when the image has read that, too.
 func TestGivingUpWhatIsPending(t *testing.T) {
 	var b record.Builder
-	for _, row := range []partition.KeyValue{
-		brokerRow(&Broker{ID: 2, StoreID: "b2", RaftID: 5}), brokerRow(&Broker{ID: 3, StoreID: "c", RaftID: 6}),
-		counterRow(nextReplica, 7),
+	for _, row := range []record.KeyValue{
+		metadata.BrokerRow(&metadata.Broker{ID: 2, StoreID: "b2", RaftID: 5}),
+		metadata.BrokerRow(&metadata.Broker{ID: 3, StoreID: "c", RaftID: 6}),
+		metadata.NextRaftIDRow(7),
 	} {
 		b.Add(record.Record{Key: row.Key, Value: row.Value})
 	}
@@ -182,8 +184,8 @@ func TestGivingUpWhatIsPending(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	image, err := NewImage().Apply([]partition.KeyValue{
-		brokerRow(&Broker{ID: 2, StoreID: "b", RaftID: 2}), counterRow(nextReplica, 5),
+	image, err := metadata.NewImage().Apply([]record.KeyValue{
+		metadata.BrokerRow(&metadata.Broker{ID: 2, StoreID: "b", RaftID: 2}), metadata.NextRaftIDRow(5),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -200,7 +202,7 @@ func TestGivingUpWhatIsPending(t *testing.T) {
 			t.Errorf("broker %d is taken with its store", id)
 		}
 	}
-	if n := next.counter(nextReplica, 0); n != 1_000_000 {
+	if n := next.NextRaftID(); n != 1_000_000 {
 		t.Errorf("the next replica is %d", n)
 	}
 }
@@ -211,39 +213,50 @@ func TestGivingUpWhatIsPending(t *testing.T) {
 // replica, or one of a partition that has none there now, others may count on it.
 func TestReplicasOfLostBrokers(t *testing.T) {
 	const allNew = "1:1 2:1000000, 1:1 2:1000000, 1:1"
-	whole := func(replicas ...FormerReplica) *FormerStore {
-		f := &FormerStore{StoreID: "b", Marks: []uint64{0, 7 << 32}, Replicas: replicas}
+	whole := func(replicas ...metadata.FormerReplica) *metadata.FormerStore {
+		f := &metadata.FormerStore{StoreID: "b", Marks: []uint64{0, 7 << 32}, Replicas: replicas}
 		for i := range replicas {
 			replicas[i].Number = kafka.PartitionNumber(2 + i)
 		}
 		return f
 	}
-	held := []FormerReplica{{Number: 2, RaftID: 2}, {Number: 3, RaftID: 2}}
+	held := []metadata.FormerReplica{{Number: 2, RaftID: 2}, {Number: 3, RaftID: 2}}
 	for _, test := range []struct {
 		name   string
-		former *FormerStore
+		former *metadata.FormerStore
 		want   string
 	}{
-		{"it has one of two logs", whole(FormerReplica{RaftID: 2}), "1:1 2:2, 1:1 2:1000000, 1:1"},
+		{"it has one of two logs", whole(metadata.FormerReplica{RaftID: 2}), "1:1 2:2, 1:1 2:1000000, 1:1"},
 		{
-			"it does not say whose they are", whole(FormerReplica{}, FormerReplica{}, FormerReplica{}),
+			"it does not say whose they are",
+			whole(metadata.FormerReplica{}, metadata.FormerReplica{}, metadata.FormerReplica{}),
 			"1:1 2:2, 1:1 2:2, 1:1",
 		},
-		{"one of them is newer", whole(FormerReplica{RaftID: 5}, FormerReplica{RaftID: 2}), "1:1 2:5, 1:1 2:2, 1:1"},
-		{"one is of before its replica here", whole(FormerReplica{RaftID: 1}), allNew},
-		{"one was recovered", whole(FormerReplica{RaftID: 2, Since: 50_001}), allNew},
+		{
+			"one of them is newer", whole(metadata.FormerReplica{RaftID: 5}, metadata.FormerReplica{RaftID: 2}),
+			"1:1 2:5, 1:1 2:2, 1:1",
+		},
+		{"one is of before its replica here", whole(metadata.FormerReplica{RaftID: 1}), allNew},
+		{"one was recovered", whole(metadata.FormerReplica{RaftID: 2, Since: 50_001}), allNew},
 		{
 			"it has one of a partition that is elsewhere",
-			whole(FormerReplica{RaftID: 2}, FormerReplica{RaftID: 2}, FormerReplica{RaftID: 4}),
+			whole(metadata.FormerReplica{RaftID: 2}, metadata.FormerReplica{RaftID: 2},
+				metadata.FormerReplica{RaftID: 4}),
 			"1:1 2:2, 1:1 2:2, 1:1 | 2:4",
 		},
-		{"it is an older copy", &FormerStore{StoreID: "b", Marks: []uint64{0, 6 << 32}, Replicas: held}, allNew},
-		{"it was another folder", &FormerStore{StoreID: "a", Marks: []uint64{0, 7 << 32}, Replicas: held}, allNew},
+		{
+			"it is an older copy",
+			&metadata.FormerStore{StoreID: "b", Marks: []uint64{0, 6 << 32}, Replicas: held}, allNew,
+		},
+		{
+			"it was another folder",
+			&metadata.FormerStore{StoreID: "a", Marks: []uint64{0, 7 << 32}, Replicas: held}, allNew,
+		},
 		{"it is empty", nil, allNew},
 	} {
 		l := newLab(t)
-		l.ask(&RegisterBroker{Broker: Broker{ID: 1, StoreID: "a", RaftID: 1, Host: "h"}})
-		l.ask(&RegisterBroker{Broker: Broker{ID: 2, StoreID: "b", Host: "h"}, Marks: []uint64{7 << 32}})
+		l.ask(&RegisterBroker{Broker: metadata.Broker{ID: 1, StoreID: "a", RaftID: 1, Host: "h"}})
+		l.ask(&RegisterBroker{Broker: metadata.Broker{ID: 2, StoreID: "b", Host: "h"}, Marks: []uint64{7 << 32}})
 		q := topic("t", -1)
 		for p := range int32(2) {
 			a := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: []int32{1, 2}}
@@ -261,7 +274,8 @@ func TestReplicasOfLostBrokers(t *testing.T) {
 		}
 		for range 2 { // the first answer may be lost
 			back := &RegisterBroker{
-				Broker: Broker{ID: 2, StoreID: "c", Host: "h"}, Marks: []uint64{0, 1 << 32}, Former: test.former,
+				Broker: metadata.Broker{ID: 2, StoreID: "c", Host: "h"},
+				Marks:  []uint64{0, 1 << 32}, Former: test.former,
 			}
 			if _, err, _ := l.ask(back); err != nil {
 				t.Fatal(err)
@@ -278,7 +292,7 @@ func TestReplicasOfLostBrokers(t *testing.T) {
 func TestLostBrokers(t *testing.T) {
 	l := newLab(t)
 	for id, store := range []string{"a", "b", "c", "d"} {
-		b := Broker{ID: kafka.BrokerID(id + 1), StoreID: store, RaftID: uint64(1 - min(id, 1)), Host: "h"}
+		b := metadata.Broker{ID: kafka.BrokerID(id + 1), StoreID: store, RaftID: uint64(1 - min(id, 1)), Host: "h"}
 		l.ask(&RegisterBroker{Broker: b})
 	}
 	q := topic("t", -1)
@@ -305,16 +319,16 @@ func TestLostBrokers(t *testing.T) {
 	}
 	const refused = "STALE_BROKER_EPOCH: the cluster went on without broker 2, whose data folder (store b) was given up"
 	for i, s := range []struct {
-		b    Broker
+		b    metadata.Broker
 		want string
 		lost bool
 	}{
-		{Broker{ID: 2, StoreID: "b", RaftID: 2}, refused, true},
-		{Broker{ID: 2, StoreID: "b"}, refused, true},
-		{Broker{ID: 4, StoreID: "d", RaftID: 4}, "4", false},
-		{Broker{ID: 2, StoreID: "b2", Lost: true}, "1000000, written", false},
-		{Broker{ID: 2, StoreID: "b2", RaftID: 1000000}, "1000000", false},
-		{Broker{ID: 5, StoreID: "e"}, "1000001, written", false},
+		{metadata.Broker{ID: 2, StoreID: "b", RaftID: 2}, refused, true},
+		{metadata.Broker{ID: 2, StoreID: "b"}, refused, true},
+		{metadata.Broker{ID: 4, StoreID: "d", RaftID: 4}, "4", false},
+		{metadata.Broker{ID: 2, StoreID: "b2", Lost: true}, "1000000, written", false},
+		{metadata.Broker{ID: 2, StoreID: "b2", RaftID: 1000000}, "1000000", false},
+		{metadata.Broker{ID: 5, StoreID: "e"}, "1000001, written", false},
 	} {
 		s.b.Host = "h"
 		if got := said(l.ask(&RegisterBroker{Broker: s.b})); got != s.want {
@@ -333,8 +347,8 @@ func TestLostBrokers(t *testing.T) {
 
 // A node is of this cluster's past or of its future, or the metadata was recovered on both and they have parted.
 func TestForks(t *testing.T) {
-	const apart = 2 * ApartMicros
-	image := NewImage()
+	const apart = 2 * metadata.ApartMicros
+	image := metadata.NewImage()
 	for _, at := range []int64{1 * apart, 2 * apart} {
 		next, err := image.Apply(image.GiveUp(nil, at, 0))
 		if err != nil {
@@ -342,8 +356,10 @@ func TestForks(t *testing.T) {
 		}
 		image = next
 	}
-	earlier, err := NewImage().Apply([]partition.KeyValue{
-		counterRow("unheard/2", 10_002), counterRow("unheard/10007", 20_007), counterRow("recovered", 200),
+	earlier, err := metadata.NewImage().Apply([]record.KeyValue{
+		{Key: []byte("counter/unheard/2"), Value: []byte("10002")},
+		{Key: []byte("counter/unheard/10007"), Value: []byte("20007")},
+		{Key: []byte("counter/recovered"), Value: []byte("200")},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -375,17 +391,17 @@ func TestOwnBrokerOfAController(t *testing.T) {
 	for _, before := range []string{"", "another"} {
 		l := newLab(t, 1)
 		if before != "" {
-			l.ask(&RegisterBroker{Broker: Broker{ID: 2, StoreID: before, Host: "h"}})
+			l.ask(&RegisterBroker{Broker: metadata.Broker{ID: 2, StoreID: before, Host: "h"}})
 		}
 		l.broker = 2
 		l.rows = append(l.rows, l.c.image.GiveUp([]kafka.BrokerID{1}, 1_000_000, 0)...)
 		l.restart()
-		if got := said(l.ask(&RegisterBroker{Broker: Broker{ID: 2, StoreID: "b", RaftID: 7,
+		if got := said(l.ask(&RegisterBroker{Broker: metadata.Broker{ID: 2, StoreID: "b", RaftID: 7,
 			Host: "h"}})); got != "7, written" {
 			t.Errorf("after store %q it is answered %s", before, got)
 		}
 		l.restart()
-		if got := said(l.ask(&RegisterBroker{Broker: Broker{ID: 3, StoreID: "c", RaftID: 7,
+		if got := said(l.ask(&RegisterBroker{Broker: metadata.Broker{ID: 3, StoreID: "c", RaftID: 7,
 			Host: "h"}})); !strings.HasPrefix(got, "STALE_BROKER_EPOCH") {
 			t.Errorf("another one is answered %s", got)
 		}
@@ -397,10 +413,10 @@ func TestOwnBrokerOfAController(t *testing.T) {
 func TestFirstNumbersOfALostMajority(t *testing.T) {
 	l := newLab(t)
 	for id, store := range []string{"a", "b", "c"} {
-		b := Broker{ID: kafka.BrokerID(id + 1), StoreID: store, RaftID: uint64(1 - min(id, 1)), Host: "h"}
+		b := metadata.Broker{ID: kafka.BrokerID(id + 1), StoreID: store, RaftID: uint64(1 - min(id, 1)), Host: "h"}
 		l.ask(&RegisterBroker{Broker: b})
 	}
-	before, err := NewImage().Apply(l.rows)
+	before, err := metadata.NewImage().Apply(l.rows)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -430,8 +446,9 @@ func TestRaftIDsOfALostMajority(t *testing.T) {
 		"a reassignment": func(lost int32) any { return alter(1, 2, 4-lost%2) },
 		"a recovery":     func(int32) any { return recoverOn(1, 1, 7) },
 		"a broker without its disk": func(lost int32) any {
-			return &RegisterBroker{Broker: Broker{
-				ID: 2, StoreID: fmt.Sprint("another", lost), Host: "localhost", Port: 9092, Level: SurvivorLevel,
+			return &RegisterBroker{Broker: metadata.Broker{
+				ID: 2, StoreID: fmt.Sprint("another", lost), Host: "localhost", Port: 9092,
+				Level: metadata.SurvivorLevel,
 			}}
 		},
 	} {
@@ -440,7 +457,7 @@ func TestRaftIDsOfALostMajority(t *testing.T) {
 		q := topic("t", -1)
 		q.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2, 3}}}
 		l.create(q)
-		row := func() *Partition { return &l.c.image.Topic("t").Partitions[0] }
+		row := func() *metadata.Partition { return &l.c.image.Topic("t").Partitions[0] }
 		finish := func() { l.ask(&ReassignmentsDone{[]Reached{{Number: row().Number, Voters: row().WishedVoters()}}}) }
 		highest := func() (id uint64) {
 			for _, r := range row().Replicas {
@@ -480,14 +497,14 @@ func TestRaftIDsOfALostMajority(t *testing.T) {
 // that had heard of the first recovery and not of what was given since: none of that is given again.
 func TestRecoveredTwiceByClocksThatDiffer(t *testing.T) {
 	l := newLab(t)
-	l.ask(&RegisterBroker{Broker: Broker{ID: 1, StoreID: "a", RaftID: 1, Host: "h"}})
+	l.ask(&RegisterBroker{Broker: metadata.Broker{ID: 1, StoreID: "a", RaftID: 1, Host: "h"}})
 	l.rows = append(l.rows, l.c.image.GiveUp(nil, 9_000_000_000, 0)...)
 	l.restart()
 	behind := slices.Clone(l.rows)
 	given := map[uint64]kafka.BrokerID{}
 	join := func(id kafka.BrokerID, store string) {
 		t.Helper()
-		value, err, _ := l.ask(&RegisterBroker{Broker: Broker{ID: id, StoreID: store, Host: "h"}})
+		value, err, _ := l.ask(&RegisterBroker{Broker: metadata.Broker{ID: id, StoreID: store, Host: "h"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -509,14 +526,14 @@ func TestRecoveredTwiceByClocksThatDiffer(t *testing.T) {
 
 // After such a recovery two brokers go on without each other, at different times. They are told apart.
 func TestForksAfterAClockThatWasAhead(t *testing.T) {
-	recovered := func(i *Image, micros, random int64) *Image {
+	recovered := func(i *metadata.Image, micros, random int64) *metadata.Image {
 		next, err := i.Apply(i.GiveUp(nil, micros, random))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return next
 	}
-	both := recovered(NewImage(), 9_000_000_000, 0)
+	both := recovered(metadata.NewImage(), 9_000_000_000, 0)
 	one, other := recovered(both, 500_000, 7), recovered(both, 600_000, 8)
 	if one.CheckFork(2, other.RecoveredMicros()) == nil {
 		t.Errorf("both have gone on by the recovery %d, and are taken for one cluster", one.RecoveredMicros())

@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // alter asks for replicas of partition 0 of topic t on brokers; none cancels.
@@ -35,7 +36,7 @@ func reached(voters ...uint64) *ReassignmentsDone {
 
 // replicasOf are a partition's replicas as BROKER:RAFT ID, those that are added with +, those that are removed with -,
 // and behind a bar those that leave.
-func replicasOf(p *Partition) string {
+func replicasOf(p *metadata.Partition) string {
 	var words []string
 	for _, r := range p.Replicas {
 		sign := ""
@@ -125,10 +126,13 @@ func TestReassignments(t *testing.T) {
 		}},
 		{"a broker is wiped on the way", []step{
 			{alter(4, 2, 3), "written", "+4:4 2:2 3:3 -1:1"},
-			{&RegisterBroker{Broker: Broker{ID: 4, StoreID: "new", Host: "h"}}, "7, written", "+4:5 2:2 3:3 -1:1"},
+			{
+				&RegisterBroker{Broker: metadata.Broker{ID: 4, StoreID: "new", Host: "h"}},
+				"7, written", "+4:5 2:2 3:3 -1:1",
+			},
 			{reached(2, 3, 4), "", ""},
 			{alter(), "written", "2:2 3:3 1:1 | 4:5"},
-			{&RegisterBroker{Broker: Broker{ID: 4, StoreID: "newer", Host: "h"}}, "8, written", "2:2 3:3 1:1"},
+			{&RegisterBroker{Broker: metadata.Broker{ID: 4, StoreID: "newer", Host: "h"}}, "8, written", "2:2 3:3 1:1"},
 		}},
 		{"a broker with a replica that leaves stays registered", []step{
 			{alter(4, 2, 3), "written", ""}, {alter(), "written", "2:2 3:3 1:1 | 4:4"},
@@ -279,7 +283,7 @@ func TestRowsOfReassignments(t *testing.T) {
 		t.Errorf("the new partition is %+v", p)
 	}
 	l.ask(alter())
-	image, err := NewImage().Apply(l.rows)
+	image, err := metadata.NewImage().Apply(l.rows)
 	if err != nil {
 		t.Fatal(err)
 	}

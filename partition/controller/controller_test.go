@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"fmt"
@@ -11,13 +11,15 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // A lab is a controller, and the rows that its log would hold.
 type lab struct {
 	t       *testing.T
 	c       *Controller
-	rows    []partition.KeyValue
+	rows    []record.KeyValue
 	tickets partition.Ticket
 	broker  kafka.BrokerID // on which the controller runs
 }
@@ -26,9 +28,9 @@ func newLab(t *testing.T, brokers ...kafka.BrokerID) *lab {
 	l := &lab{t: t}
 	l.restart()
 	for i, id := range brokers {
-		b := Broker{ID: id, StoreID: fmt.Sprintf("s%d", id), Host: "localhost", Port: 9092}
+		b := metadata.Broker{ID: id, StoreID: fmt.Sprintf("s%d", id), Host: "localhost", Port: 9092}
 		if i == 0 {
-			b.RaftID = FounderRaftID
+			b.RaftID = metadata.FounderRaftID
 		}
 		if _, err, _ := l.ask(&RegisterBroker{Broker: b}); err != nil {
 			t.Fatal(err)
@@ -39,9 +41,9 @@ func newLab(t *testing.T, brokers ...kafka.BrokerID) *lab {
 
 func (l *lab) restart() {
 	l.t.Helper()
-	l.c = NewController(ControllerOptions{
+	l.c = New(Options{
 		ClusterID: "founded", DefaultPartitions: 3, DefaultReplicationFactor: 1, DeleteTopics: true,
-		InternalTopics: []string{OffsetsTopic}, Broker: l.broker,
+		InternalTopics: []string{metadata.OffsetsTopic}, Broker: l.broker,
 	})
 	out, err := l.c.Restore(time.Time{}, l.rows)
 	if err != nil {
@@ -166,14 +168,15 @@ func TestImageComesBackFromItsRows(t *testing.T) {
 	if !reflect.DeepEqual(before, l.c.image) {
 		t.Errorf("before %+v\nafter  %+v", before, l.c.image)
 	}
-	if l.c.image.ClusterID() != "founded" || len(l.c.image.byNumber) != 7 ||
+	numbers := l.c.image.NumbersWhere(func(*metadata.Partition) bool { return true })
+	if l.c.image.ClusterID() != "founded" || len(numbers) != 7 ||
 		!l.c.image.Topic("__consumer_offsets").Internal {
 		t.Errorf("%+v", l.c.image)
 	}
 	if _, _, wrote := l.ask(&RegisterBroker{Broker: *l.c.image.Broker(2)}); wrote {
 		t.Error("a broker that says what is known already is written again")
 	}
-	if _, err := l.c.image.Apply([]partition.KeyValue{{Key: []byte("quantum/1"), Value: []byte("{}")}}); err == nil {
+	if _, err := l.c.image.Apply([]record.KeyValue{{Key: []byte("quantum/1"), Value: []byte("{}")}}); err == nil {
 		t.Error("a row of a newer version is taken for nothing")
 	}
 }
@@ -226,4 +229,8 @@ func TestPartitionsPerRequest(t *testing.T) {
 	}); kafka.Code(err) != kerr.PolicyViolation.Code {
 		t.Errorf("error %v", err)
 	}
+}
+
+func brokerResource(id kafka.BrokerID) metadata.Resource {
+	return metadata.Resource{Kind: metadata.BrokerResource, Name: fmt.Sprint(id)}
 }

@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"fmt"
@@ -12,14 +12,15 @@ import (
 	"troupe/partition"
 	"troupe/partition/config"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // alterConfigs serves AlterConfigs: the settings given replace all that a resource had. A resource that comes twice is
 // refused at both places.
 func (c *Controller) alterConfigs(out *partition.Outcome, r *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsResponse {
 	response := kmsg.NewPtrAlterConfigsResponse()
-	resourceOf := func(q *kmsg.AlterConfigsRequestResource) Resource {
-		return Resource{ResourceKind(q.ResourceType), q.ResourceName}
+	resourceOf := func(q *kmsg.AlterConfigsRequestResource) metadata.Resource {
+		return metadata.Resource{Kind: metadata.ResourceKind(q.ResourceType), Name: q.ResourceName}
 	}
 	count := counts(r.Resources, resourceOf)
 	for i := range r.Resources {
@@ -43,8 +44,8 @@ func (c *Controller) incrementalAlterConfigs(
 	out *partition.Outcome, r *kmsg.IncrementalAlterConfigsRequest,
 ) *kmsg.IncrementalAlterConfigsResponse {
 	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
-	resourceOf := func(q *kmsg.IncrementalAlterConfigsRequestResource) Resource {
-		return Resource{ResourceKind(q.ResourceType), q.ResourceName}
+	resourceOf := func(q *kmsg.IncrementalAlterConfigsRequestResource) metadata.Resource {
+		return metadata.Resource{Kind: metadata.ResourceKind(q.ResourceType), Name: q.ResourceName}
 	}
 	count := counts(r.Resources, resourceOf)
 	for i := range r.Resources {
@@ -88,7 +89,9 @@ func replaced(q *kmsg.AlterConfigsRequestResource) (map[string]string, error) {
 }
 
 // altered returns a resource's settings with the request's operations done.
-func (c *Controller) altered(r Resource, q *kmsg.IncrementalAlterConfigsRequestResource) (map[string]string, error) {
+func (c *Controller) altered(
+	r metadata.Resource, q *kmsg.IncrementalAlterConfigsRequestResource,
+) (map[string]string, error) {
 	values := c.image.Config(r)
 	seen := map[string]bool{}
 	for _, kv := range q.Configs {
@@ -97,7 +100,7 @@ func (c *Controller) altered(r Resource, q *kmsg.IncrementalAlterConfigsRequestR
 		}
 		seen[kv.Name] = true
 		property := config.TopicProperty(kv.Name)
-		if r.Kind == BrokerResource {
+		if r.Kind == metadata.BrokerResource {
 			property = config.BrokerProperty(kv.Name)
 		}
 		value := ""
@@ -117,7 +120,7 @@ func (c *Controller) altered(r Resource, q *kmsg.IncrementalAlterConfigsRequestR
 
 // setConfig makes the settings of a resource that stands in the request so many times.
 func (c *Controller) setConfig(
-	out *partition.Outcome, r Resource, values map[string]string, validateOnly bool, times int,
+	out *partition.Outcome, r metadata.Resource, values map[string]string, validateOnly bool, times int,
 ) error {
 	if times > 1 {
 		return errDuplicateResource
@@ -125,19 +128,19 @@ func (c *Controller) setConfig(
 	if err := c.checkResource(r, values); err != nil || validateOnly {
 		return err
 	}
-	c.write(out, configRow(r, values))
+	c.write(out, metadata.ConfigRow(r, values))
 	return nil
 }
 
 // checkResource tells whether settings can be made for a resource. What is wrong with a topic's is INVALID_CONFIG, with
 // a broker's INVALID_REQUEST.
-func (c *Controller) checkResource(r Resource, values map[string]string) error {
+func (c *Controller) checkResource(r metadata.Resource, values map[string]string) error {
 	switch r.Kind {
-	case TopicResource:
+	case metadata.TopicResource:
 		if r.Name == "" {
 			return kafka.Errorf(kerr.InvalidRequest, "Default topic resources are not allowed.")
 		}
-		if err := CheckTopicName(r.Name); err != nil {
+		if err := metadata.CheckTopicName(r.Name); err != nil {
 			return err
 		}
 		t := c.image.Topic(r.Name)
@@ -145,7 +148,7 @@ func (c *Controller) checkResource(r Resource, values map[string]string) error {
 			return kafka.Errorf(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", r.Name)
 		}
 		return asError(kerr.InvalidConfig, config.CheckTopic(values, t.Internal))
-	case BrokerResource:
+	case metadata.BrokerResource:
 		if _, err := strconv.ParseInt(r.Name, 10, 32); err != nil && r.Name != "" {
 			return kafka.Errorf(kerr.InvalidRequest, "Node id must be an integer, but it is: %s", r.Name)
 		}
@@ -156,11 +159,13 @@ func (c *Controller) checkResource(r Resource, values map[string]string) error {
 					"without advertise.single.")
 		}
 		if r.Name != "" &&
-			!slices.ContainsFunc(c.image.Brokers(), func(b *Broker) bool { return fmt.Sprint(b.ID) == r.Name }) {
+			!slices.ContainsFunc(c.image.Brokers(),
+				func(b *metadata.Broker) bool { return fmt.Sprint(b.ID) == r.Name }) {
 			return kafka.Errorf(kerr.InvalidRequest, "There is no broker %s.", r.Name)
 		}
-		if _, ok := values[DrainingConfig]; ok && r.Name == "" {
-			return kafka.Errorf(kerr.InvalidRequest, "%s is set for one broker, not for all of them.", DrainingConfig)
+		if _, ok := values[metadata.DrainingConfig]; ok && r.Name == "" {
+			return kafka.Errorf(kerr.InvalidRequest, "%s is set for one broker, not for all of them.",
+				metadata.DrainingConfig)
 		}
 		return asError(kerr.InvalidRequest, config.CheckBroker(values))
 	default:

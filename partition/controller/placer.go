@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // A placer chooses the brokers of new partitions. It has Kafka's aims (KIP-36 and its StripedReplicaPlacer): no broker
@@ -19,15 +20,16 @@ import (
 // that are being drained, then to fenced ones, such as a broker that is being restarted, as long as most of a
 // partition's replicas can be at work at once: a log without a majority would take no record.
 type placer struct {
-	first      []*Broker   // of each rack one in turn; preferred leaders are among them
-	others     [][]*Broker // those that come next, likewise
-	registered int         // how many there are of both
-	atWork     int         // how many of them are not fenced
-	drained    int         // how many more there are, which have no replicas any more and get none
+	first      []*metadata.Broker   // of each rack one in turn; preferred leaders are among them
+	others     [][]*metadata.Broker // those that come next, likewise
+	registered int                  // how many there are of both
+	atWork     int                  // how many of them are not fenced
+	drained    int                  // how many more there are, which have no replicas any more and get none
 }
 
-func newPlacer(brokers []*Broker, draining func(kafka.BrokerID) bool) *placer {
-	ranks := make([][]*Broker, 4) // not fenced, and of these the draining ones last; then the fenced ones likewise
+func newPlacer(brokers []*metadata.Broker, draining func(kafka.BrokerID) bool) *placer {
+	// Those that are not fenced, and of these the draining ones last; then the fenced ones likewise.
+	ranks := make([][]*metadata.Broker, 4)
 	for _, b := range brokers {
 		rank := 0
 		if b.Fenced {
@@ -51,15 +53,15 @@ func newPlacer(brokers []*Broker, draining func(kafka.BrokerID) bool) *placer {
 
 // alternating orders brokers, which are given by id, so that each is of another rack than the last one, as long as
 // there are others.
-func alternating(brokers []*Broker) []*Broker {
-	place := map[*Broker]int{} // in its rack
+func alternating(brokers []*metadata.Broker) []*metadata.Broker {
+	place := map[*metadata.Broker]int{} // in its rack
 	size := map[string]int{}
 	for _, b := range brokers {
 		place[b] = size[b.Rack]
 		size[b.Rack]++
 	}
 	out := slices.Clone(brokers)
-	slices.SortStableFunc(out, func(a, b *Broker) int {
+	slices.SortStableFunc(out, func(a, b *metadata.Broker) int {
 		return cmp.Or(cmp.Compare(place[a], place[b]), cmp.Compare(a.Rack, b.Rack))
 	})
 	return out
@@ -97,7 +99,7 @@ func (p *placer) place(number int64, factor int) []kafka.BrokerID {
 	}
 	inRack := map[string]int{}
 	var out []kafka.BrokerID
-	for _, rank := range append([][]*Broker{left}, p.others...) {
+	for _, rank := range append([][]*metadata.Broker{left}, p.others...) {
 		from := slices.Clone(rank)
 		for len(from) > 0 && len(out) < factor {
 			i := 0

@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"reflect"
@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 func TestAlterConfigs(t *testing.T) {
@@ -61,7 +62,7 @@ func TestAlterConfigs(t *testing.T) {
 		}
 	}
 	l.restart()
-	if got, want := l.c.image.Config(Resource{TopicResource, "a"}), map[string]string{
+	if got, want := l.c.image.Config(metadata.Resource{Kind: metadata.TopicResource, Name: "a"}), map[string]string{
 		"retention.ms": "5", "segment.bytes": "1048576",
 	}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%v, want %v", got, want)
@@ -75,7 +76,7 @@ func TestAlterConfigs(t *testing.T) {
 		},
 	}
 	l.ask(whole)
-	if got, want := l.c.image.Config(Resource{TopicResource,
+	if got, want := l.c.image.Config(metadata.Resource{metadata.TopicResource,
 		"a"}), map[string]string{"retention.ms": "9"}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}

@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"fmt"
@@ -9,10 +9,12 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
-// ControllerOptions is what a Controller goes by where a request leaves something open.
-type ControllerOptions struct {
+// Options is what a Controller goes by where a request leaves something open.
+type Options struct {
 	ClusterID                string // of a cluster that is founded now
 	DefaultPartitions        int32
 	DefaultReplicationFactor int16 // default.replication.factor; see factorMax where it is not above zero
@@ -27,8 +29,10 @@ type ControllerOptions struct {
 // A Controller is the machine of the cluster's metadata: it turns requests into rows. Its image is ahead of the
 // committed one by the rows that are on their way.
 type Controller struct {
-	o     ControllerOptions
-	image *Image // nobody else has it
+	o Options
+	// The image is the controller's own: apply changes it in place (metadata.NewDraft).
+	image *metadata.Image
+	apply func([]record.KeyValue) error
 	// Producer ids are handed out from a block whose end is in the log, so that most requests write nothing.
 	nextProducerID, producerIDsEnd int64
 }
@@ -38,21 +42,20 @@ var _ partition.Machine = (*Controller)(nil)
 // producerIDBlock is how many producer ids one row sets aside.
 const producerIDBlock = 1000
 
-// NewController returns a controller to be restored from the rows of the log.
-func NewController(o ControllerOptions) *Controller { return &Controller{o: o} }
+// New returns a controller to be restored from the rows of the log.
+func New(o Options) *Controller { return &Controller{o: o} }
 
 // Restore takes over what earlier controllers left. An empty log begins with the cluster's id.
-func (c *Controller) Restore(_ time.Time, rows []partition.KeyValue) (partition.Outcome, error) {
-	image, err := NewImage().Apply(rows)
-	if err != nil {
+func (c *Controller) Restore(_ time.Time, rows []record.KeyValue) (partition.Outcome, error) {
+	c.image, c.apply = metadata.NewDraft()
+	if err := c.apply(rows); err != nil {
 		return partition.Outcome{}, err
 	}
-	c.image = image
-	c.nextProducerID = image.counter(nextProducer, 0)
+	c.nextProducerID = c.image.NextProducerID()
 	c.producerIDsEnd = c.nextProducerID
 	var out partition.Outcome
-	if image.ClusterID() == "" {
-		c.write(&out, row(clusterKey, clusterRow{ID: c.o.ClusterID}))
+	if c.image.ClusterID() == "" {
+		c.write(&out, metadata.ClusterRow(c.o.ClusterID))
 	}
 	return out, nil
 }
@@ -119,13 +122,10 @@ func (c *Controller) Deadline() time.Time { return time.Time{} }
 // Idle is false: there is always a cluster.
 func (c *Controller) Idle() bool { return false }
 
-// write adds rows to the outcome and to the image at once. The image is changed where it is: one request may make
-// thousands of topics.
-func (c *Controller) write(out *partition.Outcome, rows ...partition.KeyValue) {
-	for _, kv := range rows {
-		if err := c.image.apply(kv); err != nil {
-			panic(fmt.Sprintf("metadata: the controller made a row that it can't read: %v", err))
-		}
+// write adds rows to the outcome and to the image at once.
+func (c *Controller) write(out *partition.Outcome, rows ...record.KeyValue) {
+	if err := c.apply(rows); err != nil {
+		panic(fmt.Sprintf("the controller made a row that it can't read: %v", err))
 	}
 	out.Records = append(out.Records, rows...)
 }
@@ -133,7 +133,7 @@ func (c *Controller) write(out *partition.Outcome, rows ...partition.KeyValue) {
 func (c *Controller) initProducerID(out *partition.Outcome) *kmsg.InitProducerIDResponse {
 	if c.nextProducerID == c.producerIDsEnd {
 		c.producerIDsEnd += producerIDBlock
-		c.write(out, counterRow(nextProducer, c.producerIDsEnd))
+		c.write(out, metadata.NextProducerIDRow(c.producerIDsEnd))
 	}
 	id := c.nextProducerID
 	c.nextProducerID++

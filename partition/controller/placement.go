@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"slices"
@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // partitionsPerRequest is how many partitions are too many for one request (Kafka's
@@ -53,7 +54,7 @@ func (c *Controller) defaultFactor(set int16) int16 {
 	switch {
 	case set > 0:
 		return set
-	case c.image.areEnough(c.image.undrained(), factorMax):
+	case areEnough(c.image, undrained(c.image), factorMax):
 		return factorMax
 	}
 	return 1
@@ -61,7 +62,7 @@ func (c *Controller) defaultFactor(set int16) int16 {
 
 // areEnough tells whether there are enough brokers for so many replicas of a partition, most of them at work now.
 // One that is away counts as long as it has replicas: it is waited for, where one without any may have been replaced.
-func (i *Image) areEnough(brokers []*Broker, replicas int) bool {
+func areEnough(i *metadata.Image, brokers []*metadata.Broker, replicas int) bool {
 	there, n := 0, 0
 	for _, b := range brokers {
 		if !b.Fenced {
@@ -85,17 +86,17 @@ func (c *Controller) place(partitions int32, factor int16, grows bool) ([][]kafk
 		return nil, kafka.Errorf(kerr.InvalidReplicationFactor,
 			"Replication factor must be larger than 0, or -1 to use the default value.")
 	}
-	undrained := c.image.undrained()
-	p := newPlacer(undrained, c.image.Draining)
-	p.drained = len(c.image.brokers) - len(undrained)
+	brokers := undrained(c.image)
+	p := newPlacer(brokers, c.image.Draining)
+	p.drained = len(c.image.Brokers()) - len(brokers)
 	if err := p.check(int(factor)); err != nil {
 		return nil, err
 	}
 	if grows && factor == 1 {
-		home := max(0, slices.IndexFunc(p.first, func(b *Broker) bool { return b.ID == c.o.Broker }))
+		home := max(0, slices.IndexFunc(p.first, func(b *metadata.Broker) bool { return b.ID == c.o.Broker }))
 		p.first = p.first[home : home+1]
 	}
-	start := c.image.counter(nextPartition, firstPartition)
+	start := int64(c.image.NextPartition())
 	out := make([][]kafka.BrokerID, partitions)
 	for i := range out {
 		out[i] = p.place(start+int64(i), int(factor))
@@ -143,7 +144,7 @@ func (c *Controller) checkReplicas(partition int, brokers []int32) error {
 
 // checkBrokers tells whether brokers can have a partition's replicas, of whom some may be away. The partition is nil
 // where it is new.
-func (c *Controller) checkBrokers(brokers []int32, p *Partition) error {
+func (c *Controller) checkBrokers(brokers []int32, p *metadata.Partition) error {
 	if len(brokers) == 0 {
 		return kafka.Errorf(kerr.InvalidReplicaAssignment,
 			"The manual partition assignment includes an empty replica list.")
@@ -164,4 +165,29 @@ func (c *Controller) checkBrokers(brokers []int32, p *Partition) error {
 		}
 	}
 	return nil
+}
+
+// lasting are the brokers that are not being drained, by id.
+func lasting(i *metadata.Image) []*metadata.Broker {
+	return slices.DeleteFunc(i.Brokers(), func(b *metadata.Broker) bool { return i.Draining(b.ID) })
+}
+
+// undrained are the brokers that new partitions may be placed on, by id: all but those whose drain has left them
+// without any replica.
+func undrained(i *metadata.Image) []*metadata.Broker {
+	return slices.DeleteFunc(i.Brokers(),
+		func(b *metadata.Broker) bool { return i.Draining(b.ID) && !i.HasReplicas(b.ID) })
+}
+
+// takers are the brokers that existing partitions may be given replicas on, by id.
+func takers(i *metadata.Image) []*metadata.Broker {
+	return slices.DeleteFunc(lasting(i), func(b *metadata.Broker) bool { return b.Fenced })
+}
+
+// growsByItself tells whether the topic's partitions get more replicas by themselves.
+func growsByItself(t *metadata.Topic) bool {
+	if t.Grows == nil {
+		return t.Internal
+	}
+	return *t.Grows
 }

@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"cmp"
@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/partition"
-	"troupe/partition/consensus"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // RegisterBroker is a node's word that it is there. Its answer is *Registered. In the broker's RaftID stands what the
@@ -23,7 +24,7 @@ import (
 // Who comes with the same store and an older copy of it has lost its memory as well, and so has who comes with a folder
 // that is not registered any more. It is refused with STALE_BROKER_EPOCH, and comes again as another store.
 type RegisterBroker struct {
-	Broker Broker
+	Broker metadata.Broker
 	// Marks are those of the broker's data folder, oldest first; see CheckMarks. The last one is that of this
 	// registration, and becomes Broker.Mark. A version without marks sends none.
 	Marks []uint64
@@ -31,37 +32,19 @@ type RegisterBroker struct {
 	// RecoveredMicros).
 	Recovered int64
 	// Former is what the data folder was, where it has begun anew since the broker registered last; nil elsewhere.
-	Former *FormerStore
-}
-
-// A FormerStore is what a data folder was before it became another store.
-type FormerStore struct {
-	StoreID string   `json:"store"`
-	Marks   []uint64 `json:"marks"`
-	// Replicas are those whose logs the folder still holds, and Partitions their partitions, which is all that an
-	// earlier version says, and understands.
-	Replicas   []FormerReplica         `json:"replicas,omitempty"`
-	Partitions []kafka.PartitionNumber `json:"partitions,omitempty"`
-}
-
-// A FormerReplica is whose log a folder holds (consensus.HardState). Its raft id is 0 where a version has written it
-// that did not note that, nor which recovery it has gone through.
-type FormerReplica struct {
-	Number kafka.PartitionNumber `json:"number"`
-	RaftID uint64                `json:"raft,omitempty"`
-	Since  consensus.Term        `json:"since,omitempty"`
+	Former *metadata.FormerStore
 }
 
 // kept returns the replicas that go on as they were, though the broker comes with another store. That is so where only
 // the metadata went on without it: its folder is whole, and what its replicas have voted counts.
-func (q *RegisterBroker) kept(old *Broker) map[kafka.PartitionNumber]FormerReplica {
+func (q *RegisterBroker) kept(old *metadata.Broker) map[kafka.PartitionNumber]metadata.FormerReplica {
 	f := q.Former
 	if f == nil || !old.Lost || f.StoreID != old.StoreID || old.CheckMarks(f.StoreID, f.Marks) != nil {
 		return nil
 	}
-	kept := make(map[kafka.PartitionNumber]FormerReplica, len(f.Partitions))
+	kept := make(map[kafka.PartitionNumber]metadata.FormerReplica, len(f.Partitions))
 	for _, number := range f.Partitions {
-		kept[number] = FormerReplica{Number: number}
+		kept[number] = metadata.FormerReplica{Number: number}
 	}
 	for _, r := range f.Replicas {
 		kept[r.Number] = r
@@ -75,10 +58,6 @@ type Registered struct {
 	// Replaced says that the broker was registered with another store until now.
 	Replaced bool `json:",omitempty"`
 }
-
-// FounderRaftID is the raft id of the metadata partition's first replica, whose node founded the cluster: the only
-// voter at first.
-const FounderRaftID = 1
 
 func (c *Controller) registerBroker(out *partition.Outcome, q *RegisterBroker) (response any, err error) {
 	b, old := q.Broker, c.image.Broker(q.Broker.ID)
@@ -100,13 +79,13 @@ func (c *Controller) registerBroker(out *partition.Outcome, q *RegisterBroker) (
 		rows = append(rows, c.renewReplicas(b.ID, q.kept(old))...)
 	}
 	if old == nil || *old != b {
-		c.write(out, append(rows, brokerRow(&b))...)
+		c.write(out, append(rows, metadata.BrokerRow(&b))...)
 	}
 	return &Registered{RaftID: b.RaftID, Replaced: replaced}, nil
 }
 
 // checkRegistration refuses a node that can't be part of the cluster as it is.
-func (c *Controller) checkRegistration(b *Broker) error {
+func (c *Controller) checkRegistration(b *metadata.Broker) error {
 	if b.StoreID == "" {
 		return kafka.Errorf(kerr.InvalidRegistration,
 			"Broker %d says no store id; start it with a data folder of its own.", b.ID)
@@ -132,17 +111,17 @@ func (c *Controller) checkRegistration(b *Broker) error {
 
 // giveRaftID sets the raft id of a broker's replica of the metadata partition, and returns the rows that keep it from
 // being given again.
-func (c *Controller) giveRaftID(b, old *Broker) ([]partition.KeyValue, error) {
-	next := c.image.counter(nextReplica, 0)
+func (c *Controller) giveRaftID(b, old *metadata.Broker) ([]record.KeyValue, error) {
+	next := c.image.NextRaftID()
 	switch {
 	case old != nil && old.StoreID == b.StoreID && old.RaftID != 0:
 		b.RaftID = old.RaftID
 		return nil, nil
-	case next == 0 && b.RaftID != FounderRaftID:
+	case next == 0 && b.RaftID != metadata.FounderRaftID:
 		return nil, kafka.Errorf(kerr.BrokerNotAvailable,
 			"The node that founded the cluster has not registered yet; ask again.")
 	case next == 0:
-		next = FounderRaftID
+		next = metadata.FounderRaftID
 	case b.RaftID != 0 && b.ID == c.o.Broker: // this controller runs on that replica
 		return nil, nil
 	case b.RaftID != 0:
@@ -151,18 +130,18 @@ func (c *Controller) giveRaftID(b, old *Broker) ([]partition.KeyValue, error) {
 			b.ID, b.StoreID)
 	}
 	b.RaftID = uint64(next)
-	return []partition.KeyValue{counterRow(nextReplica, next+1)}, nil
+	return []record.KeyValue{metadata.NextRaftIDRow(next + 1)}, nil
 }
 
 // renewReplicas returns the rows of all topics with replicas on a broker, in which these have new raft ids, but for
 // those that are kept.
 func (c *Controller) renewReplicas(
-	id kafka.BrokerID, kept map[kafka.PartitionNumber]FormerReplica,
-) (rows []partition.KeyValue) {
-	free := c.image.unheardRaftIDs()
+	id kafka.BrokerID, kept map[kafka.PartitionNumber]metadata.FormerReplica,
+) (rows []record.KeyValue) {
+	free := unheardRaftIDs(c.image)
 	for _, old := range c.image.Topics() {
-		if t := old.renewed(id, kept, free); t != nil {
-			rows = append(rows, topicRow(t))
+		if t := renewed(old, id, kept, free); t != nil {
+			rows = append(rows, metadata.TopicRow(t))
 		}
 	}
 	return rows
@@ -182,7 +161,7 @@ func (c *Controller) fenceBroker(out *partition.Outcome, q *FenceBroker) {
 	}
 	fenced := *b
 	fenced.Fenced = true
-	c.write(out, brokerRow(&fenced))
+	c.write(out, metadata.BrokerRow(&fenced))
 }
 
 // unregisterBroker serves UnregisterBroker (KIP-631). Unlike Kafka's it refuses a broker that may still be at work or
@@ -193,7 +172,7 @@ func (c *Controller) unregisterBroker(
 	id := kafka.BrokerID(r.BrokerID)
 	err := c.checkUnregistration(id)
 	if err == nil {
-		c.write(out, tombstone(brokerKey(id)), tombstone(configKey(brokerResource(id))))
+		c.write(out, metadata.BrokerTombstones(id)...)
 	}
 	return &kmsg.UnregisterBrokerResponse{ErrorCode: kafka.Code(err), ErrorMessage: kafka.Message(err)}
 }

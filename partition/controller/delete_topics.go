@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -6,6 +6,7 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // A deletion is a topic as a request to delete it names it: by name, or by id.
@@ -63,7 +64,7 @@ func (c *Controller) deleteTopics(out *partition.Outcome, r *kmsg.DeleteTopicsRe
 	return response
 }
 
-func (c *Controller) toDelete(d deletion, again bool) (*Topic, error) {
+func (c *Controller) toDelete(d deletion, again bool) (*metadata.Topic, error) {
 	hasID := d.id != kafka.TopicID{}
 	switch {
 	case d.named && hasID:
@@ -87,13 +88,13 @@ func (c *Controller) toDelete(d deletion, again bool) (*Topic, error) {
 	return nil, kerr.UnknownTopicID
 }
 
-func (c *Controller) remove(out *partition.Outcome, t *Topic) error {
+func (c *Controller) remove(out *partition.Outcome, t *metadata.Topic) error {
 	switch {
 	case !c.o.DeleteTopics:
 		return kafka.Errorf(kerr.TopicDeletionDisabled, "delete.topic.enable is false")
 	case t.Internal:
 		return kafka.Errorf(kerr.InvalidRequest, "%s is a topic of the cluster itself", t.Name)
 	}
-	c.write(out, tombstone(topicPrefix+t.Name), tombstone(configKey(Resource{TopicResource, t.Name})))
+	c.write(out, metadata.TopicTombstones(t.Name)...)
 	return nil
 }

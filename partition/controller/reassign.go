@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // A reassignment (KIP-455) is a wish in a partition's row: which brokers are to have its replicas. The partition's
@@ -25,9 +26,9 @@ func (c *Controller) alterReassignments(
 		q := &r.Topics[i]
 		a := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: q.Topic}
 		old := c.image.Topic(q.Topic)
-		var t *Topic // what becomes of it; a row is written once for all of its partitions
+		var t *metadata.Topic // what becomes of it; a row is written once for all of its partitions
 		if old != nil {
-			t = old.copied()
+			t = copied(old)
 		}
 		for _, p := range q.Partitions {
 			err := c.reassign(t, q.Topic, p, r.AllowReplicationFactorChange)
@@ -35,8 +36,9 @@ func (c *Controller) alterReassignments(
 				Partition: p.Partition, ErrorCode: kafka.Code(err), ErrorMessage: kafka.Message(err),
 			})
 		}
-		if t != nil && (t.grows() != old.grows() || !slices.EqualFunc(t.Partitions, old.Partitions, equal)) {
-			c.write(out, topicRow(t))
+		if t != nil &&
+			(growsByItself(t) != growsByItself(old) || !slices.EqualFunc(t.Partitions, old.Partitions, equal)) {
+			c.write(out, metadata.TopicRow(t))
 		}
 		response.Topics = append(response.Topics, a)
 	}
@@ -45,7 +47,7 @@ func (c *Controller) alterReassignments(
 
 // reassign changes one partition of a topic that is being changed, or cancels its reassignment.
 func (c *Controller) reassign(
-	t *Topic, name string, q kmsg.AlterPartitionAssignmentsRequestTopicPartition, factorMayChange bool,
+	t *metadata.Topic, name string, q kmsg.AlterPartitionAssignmentsRequestTopicPartition, factorMayChange bool,
 ) error {
 	if t == nil {
 		return kafka.Errorf(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name)
@@ -59,7 +61,7 @@ func (c *Controller) reassign(
 			return kerr.NoReassignmentInProgress
 		}
 		growth := p.Automatic
-		*p = p.cancelled()
+		*p = cancelled(*p)
 		if growth {
 			c.keepSmall(t, len(p.Replicas))
 		}
@@ -76,7 +78,7 @@ func (c *Controller) reassign(
 	for i, id := range q.Replicas {
 		target[i] = kafka.BrokerID(id)
 	}
-	*p = p.reassigned(target, c.image.unheardRaftIDs())
+	*p = reassigned(*p, target, unheardRaftIDs(c.image))
 	if factorMayChange { // who does not want to change the number of replicas has not said it either
 		c.keepSmall(t, len(target))
 	}
@@ -86,8 +88,8 @@ func (c *Controller) reassign(
 // keepSmall has a topic grow no more where somebody wants fewer replicas for a partition than the topic would grow to:
 // the partition would get them again at once. While one of three brokers is being drained it would not. The topic still
 // grows then, when there are three again.
-func (c *Controller) keepSmall(t *Topic, replicas int) {
-	if t.grows() && replicas < factorMax && c.image.areEnough(c.image.lasting(), factorMax) {
+func (c *Controller) keepSmall(t *metadata.Topic, replicas int) {
+	if growsByItself(t) && replicas < factorMax && areEnough(c.image, lasting(c.image), factorMax) {
 		t.Grows = new(bool)
 	}
 }
@@ -97,7 +99,7 @@ func (c *Controller) listReassignments(
 	r *kmsg.ListPartitionReassignmentsRequest,
 ) *kmsg.ListPartitionReassignmentsResponse {
 	response := kmsg.NewPtrListPartitionReassignmentsResponse()
-	list := func(t *Topic, asked func(index int32) bool) {
+	list := func(t *metadata.Topic, asked func(index int32) bool) {
 		a := kmsg.ListPartitionReassignmentsResponseTopic{Topic: t.Name}
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
@@ -144,12 +146,12 @@ type Reached struct {
 }
 
 func (c *Controller) reassignmentsDone(out *partition.Outcome, m *ReassignmentsDone) {
-	e := c.image.edit()
+	e := newEdit(c.image)
 	for _, reached := range m.Reached {
 		tp, _ := c.image.NameOf(reached.Number)
 		p := c.image.Partition(tp) // nil where it is gone
 		if p != nil && p.Unfinished() && slices.Equal(p.WishedVoters(), reached.Voters) {
-			*e.partition(tp) = p.finished()
+			*e.partition(tp) = finished(*p)
 		}
 	}
 	c.write(out, e.rows()...)

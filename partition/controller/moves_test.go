@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"fmt"
@@ -10,15 +10,17 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // imageOf is the image of six brokers in three racks, a, b and c in turn, and of topic t, which is the rows of its
 // partitions, a semicolon, and the rest of its row. Those named in fenced or draining are.
-func imageOf(t *testing.T, fenced, draining []int, topic string) *Image {
+func imageOf(t *testing.T, fenced, draining []int, topic string) *metadata.Image {
 	t.Helper()
-	var rows []partition.KeyValue
+	var rows []record.KeyValue
 	add := func(key, value string) {
-		rows = append(rows, partition.KeyValue{Key: []byte(key), Value: []byte(value)})
+		rows = append(rows, record.KeyValue{Key: []byte(key), Value: []byte(value)})
 	}
 	for id := 1; id <= 6; id++ {
 		add(fmt.Sprint("broker/", id),
@@ -29,7 +31,7 @@ func imageOf(t *testing.T, fenced, draining []int, topic string) *Image {
 	}
 	partitions, more, _ := strings.Cut(topic, ";")
 	add("topic/t", fmt.Sprintf(`{"partitions":[%s],%s}`, partitions, more))
-	image, err := NewImage().Apply(rows)
+	image, err := metadata.NewImage().Apply(rows)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +167,7 @@ func TestMoves(t *testing.T) {
 		image := imageOf(t, test.fenced, test.draining, test.topic)
 		q := &MoveReplicas{Live: test.live, Leaderless: test.leaderless}
 		var got []string
-		for _, m := range image.Moves(q) {
+		for _, m := range Moves(image, q) {
 			got = append(got,
 				fmt.Sprintf("%d:%s", m.Partition.Partition,
 					strings.Trim(strings.ReplaceAll(fmt.Sprint(m.To), " ", ","), "[]")))
@@ -179,13 +181,17 @@ func TestMoves(t *testing.T) {
 
 // checkMovesEnd has every move come to its end, and checks that there are no more soon, and that nobody has lost a
 // replica.
-func checkMovesEnd(t *testing.T, name string, image *Image, q *MoveReplicas) {
+func checkMovesEnd(t *testing.T, name string, image *metadata.Image, q *MoveReplicas) {
 	t.Helper()
 	c := &Controller{image: image}
+	c.apply = func(rows []record.KeyValue) (err error) {
+		c.image, err = c.image.Apply(rows)
+		return err
+	}
 	for range 10 {
 		var out partition.Outcome
 		c.moveReplicas(&out, q)
-		if len(out.Records) == 0 && len(c.image.Moves(q)) == 0 {
+		if len(out.Records) == 0 && len(Moves(c.image, q)) == 0 {
 			break
 		}
 		done := &ReassignmentsDone{}
@@ -198,12 +204,12 @@ func checkMovesEnd(t *testing.T, name string, image *Image, q *MoveReplicas) {
 		}
 		c.reassignmentsDone(&out, done)
 	}
-	if more := c.image.Moves(q); len(more) > 0 {
+	if more := Moves(c.image, q); len(more) > 0 {
 		t.Errorf("%s: there is no end: %v", name, more)
 	}
 	for _, before := range image.Topics() {
 		for index, p := range c.image.Topic(before.Name).Partitions {
-			if was := before.Partitions[index].originals(); len(p.Wish()) < len(was) {
+			if was := originalsOf(&before.Partitions[index]); len(p.Wish()) < len(was) {
 				t.Errorf("%s: partition %d has %v, and had %v", name, index, p.Wish(), was)
 			}
 		}
@@ -225,7 +231,7 @@ func TestGrows(t *testing.T) {
 	l.ask(&CreateInternalTopic{Topic: "__consumer_offsets", Partitions: 1, ReplicationFactor: -1})
 	l.ask(&CreateInternalTopic{Topic: "__other", Partitions: 1, ReplicationFactor: 1})
 	for id := kafka.BrokerID(2); id <= 5; id++ {
-		if _, err, _ := l.ask(&RegisterBroker{Broker: Broker{ID: id, StoreID: fmt.Sprint("s", id),
+		if _, err, _ := l.ask(&RegisterBroker{Broker: metadata.Broker{ID: id, StoreID: fmt.Sprint("s", id),
 			Host: "h"}}); err != nil {
 			t.Fatal(err)
 		}
@@ -242,7 +248,7 @@ func TestGrows(t *testing.T) {
 		"default": true, "lowered": false, "raised": true, "kept": false, "moved": true, "chosen": false, "one": false,
 		"set": false, "__consumer_offsets": true, "__other": false,
 	} {
-		if got := l.c.image.Topic(name).grows(); got != want {
+		if got := growsByItself(l.c.image.Topic(name)); got != want {
 			t.Errorf("%s grows: %v", name, got)
 		}
 	}
@@ -264,7 +270,7 @@ func TestGrows(t *testing.T) {
 	l.ask(alterOf("cancelled", 1)) // whoever does that does not want it to begin again
 	l.ask(q)
 	for index, p := range l.c.image.Topic("cancelled").Partitions {
-		if len(p.Wish()) != 1 || l.c.image.Topic("cancelled").grows() {
+		if len(p.Wish()) != 1 || growsByItself(l.c.image.Topic("cancelled")) {
 			t.Errorf("partition %d, whose growth was cancelled: %+v", index, p)
 		}
 	}
@@ -279,9 +285,10 @@ func TestGrowsAfterDrain(t *testing.T) {
 	l := newLab(t, 1, 2, 3)
 	l.c.o.DefaultReplicationFactor = -1
 	l.create(topic("t", 1))
-	l.c.write(&partition.Outcome{}, configRow(brokerResource(3), map[string]string{DrainingConfig: "true"}))
+	l.c.write(&partition.Outcome{},
+		metadata.ConfigRow(brokerResource(3), map[string]string{metadata.DrainingConfig: "true"}))
 	l.ask(alterOf("t", 0, 1))
-	if !l.c.image.Topic("t").grows() {
+	if !growsByItself(l.c.image.Topic("t")) {
 		t.Error("it does not grow any more")
 	}
 }
@@ -297,7 +304,7 @@ func TestDrainedBrokerGetsNothing(t *testing.T) {
 		r := kmsg.NewPtrIncrementalAlterConfigsRequest()
 		q := kmsg.NewIncrementalAlterConfigsRequestResource()
 		q.ResourceType, q.ResourceName = kmsg.ConfigResourceTypeBroker, broker
-		q.Configs = []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: DrainingConfig, Value: &value}}
+		q.Configs = []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: metadata.DrainingConfig, Value: &value}}
 		r.Resources = append(r.Resources, q)
 		response, _, _ := l.ask(r)
 		return response.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode

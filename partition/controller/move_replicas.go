@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"troupe/partition"
@@ -13,10 +13,10 @@ type MoveReplicas struct {
 }
 
 func (c *Controller) moveReplicas(out *partition.Outcome, q *MoveReplicas) {
-	e := c.image.edit()
-	for _, m := range c.image.Moves(q) {
+	e := newEdit(c.image)
+	for _, m := range Moves(c.image, q) {
 		p := e.partition(m.Partition)
-		*p = p.reassigned(m.To, c.image.unheardRaftIDs())
+		*p = reassigned(*p, m.To, unheardRaftIDs(c.image))
 		p.Automatic = p.Reassigning()
 	}
 	c.write(out, e.rows()...)

@@ -1,7 +1,8 @@
-package metadata
+package controller
 
 import (
 	"encoding/binary"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,6 +11,8 @@ import (
 	"troupe/partition"
 	"troupe/partition/config"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // createTopics serves CreateTopics, topic by topic: one that can't be made does not keep the others from it.
@@ -21,7 +24,7 @@ func (c *Controller) createTopics(
 	names := &collisions{image: c.image}
 	for i, again := range distinct(r.Topics, func(q *kmsg.CreateTopicsRequestTopic) string { return q.Topic }) {
 		q := &r.Topics[i]
-		t, err := (*Topic)(nil), tooMany
+		t, err := (*metadata.Topic)(nil), tooMany
 		switch {
 		case err != nil:
 		case again:
@@ -87,8 +90,10 @@ func (c *Controller) topicConfigs(q *kmsg.CreateTopicsRequestTopic) map[string]s
 }
 
 // plan returns the topic that a request asks for, with its partitions' numbers as they will be if it is created now.
-func (c *Controller) plan(q *kmsg.CreateTopicsRequestTopic, names *collisions, nonce [16]byte, n int) (*Topic, error) {
-	if err := CheckNewTopicName(q.Topic); err != nil {
+func (c *Controller) plan(
+	q *kmsg.CreateTopicsRequestTopic, names *collisions, nonce [16]byte, n int,
+) (*metadata.Topic, error) {
+	if err := metadata.CheckNewTopicName(q.Topic); err != nil {
 		return nil, err
 	}
 	if c.image.Topic(q.Topic) != nil {
@@ -119,32 +124,32 @@ func (c *Controller) plan(q *kmsg.CreateTopicsRequestTopic, names *collisions, n
 }
 
 // topic gives partitions with the given replicas their numbers.
-func (c *Controller) topic(name string, assignment [][]kafka.BrokerID, nonce [16]byte, n int) *Topic {
-	t := &Topic{Name: name, ID: kafka.TopicID(nonce), Internal: c.isInternal(name)}
+func (c *Controller) topic(name string, assignment [][]kafka.BrokerID, nonce [16]byte, n int) *metadata.Topic {
+	t := &metadata.Topic{Name: name, ID: kafka.TopicID(nonce), Internal: c.isInternal(name)}
 	// The topics of one request differ
 	binary.BigEndian.PutUint32(t.ID[12:], binary.BigEndian.Uint32(nonce[12:])+uint32(n))
 	t.Partitions = c.partitions(assignment)
 	return t
 }
 
-func (c *Controller) partitions(assignment [][]kafka.BrokerID) []Partition {
-	next := c.image.counter(nextPartition, firstPartition)
-	var out []Partition
+func (c *Controller) partitions(assignment [][]kafka.BrokerID) []metadata.Partition {
+	next := c.image.NextPartition()
+	var out []metadata.Partition
 	for i, brokers := range assignment {
-		p := Partition{Number: kafka.PartitionNumber(next + int64(i)), Founders: len(brokers)}
+		p := metadata.Partition{Number: next + kafka.PartitionNumber(i), Founders: len(brokers)}
 		for j, b := range brokers {
-			p.Replicas = append(p.Replicas, Replica{Broker: b, RaftID: uint64(j + 1)})
+			p.Replicas = append(p.Replicas, metadata.Replica{Broker: b, RaftID: uint64(j + 1)})
 		}
 		out = append(out, p)
 	}
 	return out
 }
 
-func (c *Controller) create(out *partition.Outcome, t *Topic, values map[string]string) {
-	next := c.image.counter(nextPartition, firstPartition) + int64(len(t.Partitions))
-	rows := []partition.KeyValue{topicRow(t), counterRow(nextPartition, next)}
+func (c *Controller) create(out *partition.Outcome, t *metadata.Topic, values map[string]string) {
+	next := c.image.NextPartition() + kafka.PartitionNumber(len(t.Partitions))
+	rows := []record.KeyValue{metadata.TopicRow(t), metadata.NextPartitionRow(next)}
 	if len(values) > 0 {
-		rows = append(rows, configRow(Resource{TopicResource, t.Name}, values))
+		rows = append(rows, metadata.ConfigRow(metadata.Resource{Kind: metadata.TopicResource, Name: t.Name}, values))
 	}
 	c.write(out, rows...)
 }
@@ -176,3 +181,7 @@ func (c *Controller) createInternalTopic(
 	c.create(out, t, map[string]string{"cleanup.policy": "compact"})
 	return t.ID, nil
 }
+
+// isInternal tells by a topic's name whether it is one of troupe's own, whoever made it, as Kafka does
+// (org.apache.kafka.common.internals.Topic).
+func (c *Controller) isInternal(name string) bool { return slices.Contains(c.o.InternalTopics, name) }

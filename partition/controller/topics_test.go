@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"fmt"
@@ -13,6 +13,8 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 func TestCreateTopics(t *testing.T) {
@@ -128,7 +130,7 @@ func TestDeleteTopics(t *testing.T) {
 		t.Errorf("%v, want %v", codes, want)
 	}
 	l.create(topic("a", 1))
-	if values := l.c.image.Config(Resource{TopicResource, "a"}); len(values) != 0 {
+	if values := l.c.image.Config(metadata.Resource{Kind: metadata.TopicResource, Name: "a"}); len(values) != 0 {
 		t.Errorf("the new topic has the old one's settings: %v", values)
 	}
 }
@@ -176,7 +178,8 @@ func TestOffsetsTopicMadeByAClient(t *testing.T) {
 		t.Fatalf("%+v", a)
 	}
 	made := l.c.image.Topic("__consumer_offsets")
-	if policy := l.c.image.Config(Resource{TopicResource, made.Name})["cleanup.policy"]; !made.Internal ||
+	settings := l.c.image.Config(metadata.Resource{Kind: metadata.TopicResource, Name: made.Name})
+	if policy := settings["cleanup.policy"]; !made.Internal ||
 		policy != "compact" {
 		t.Errorf("internal: %v, cleanup.policy: %q", made.Internal, policy)
 	}
@@ -276,8 +279,9 @@ func BenchmarkTopicsOfOneRequest(b *testing.B) {
 			create.Topics = append(create.Topics, topic(name, 1))
 			remove.TopicNames = append(remove.TopicNames, name)
 		}
-		c := NewController(ControllerOptions{ClusterID: "founded", DefaultReplicationFactor: 1, DeleteTopics: true})
-		if _, err := c.Restore(time.Time{}, []partition.KeyValue{brokerRow(&Broker{ID: 1})}); err != nil {
+		c := New(Options{ClusterID: "founded", DefaultReplicationFactor: 1, DeleteTopics: true})
+		rows := []record.KeyValue{metadata.BrokerRow(&metadata.Broker{ID: 1})}
+		if _, err := c.Restore(time.Time{}, rows); err != nil {
 			b.Fatal(err)
 		}
 		for _, step := range []struct {

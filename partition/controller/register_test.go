@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"encoding/json"
@@ -12,6 +12,8 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // Each script is a list of steps, with what the controller answers to each and, last, the rows of the brokers and
@@ -21,7 +23,7 @@ func TestRegisterBroker(t *testing.T) {
 		body any
 		want string // raft id, error and whether rows were written
 	}
-	register := func(b Broker) *RegisterBroker {
+	register := func(b metadata.Broker) *RegisterBroker {
 		b.Host, b.Port = "h", 9092
 		return &RegisterBroker{Broker: b}
 	}
@@ -40,9 +42,9 @@ func TestRegisterBroker(t *testing.T) {
 		r.Topics = []kmsg.CreateTopicsRequestTopic{q}
 		return r
 	}
-	founder := step{register(Broker{ID: 1, StoreID: "a", RaftID: 1, Link: "l1:1"}), "1, written"}
-	second := step{register(Broker{ID: 2, StoreID: "b", Link: "l2:1"}), "2, written"}
-	third := step{register(Broker{ID: 3, StoreID: "c", Link: "l3:1"}), "3, written"}
+	founder := step{register(metadata.Broker{ID: 1, StoreID: "a", RaftID: 1, Link: "l1:1"}), "1, written"}
+	second := step{register(metadata.Broker{ID: 2, StoreID: "b", Link: "l2:1"}), "2, written"}
+	third := step{register(metadata.Broker{ID: 3, StoreID: "c", Link: "l3:1"}), "3, written"}
 	for _, test := range []struct {
 		name  string
 		old   []string // rows that are there before, key and value
@@ -56,7 +58,7 @@ func TestRegisterBroker(t *testing.T) {
 		}},
 		{"a row has what it needs of it", nil, []step{
 			{
-				register(Broker{
+				register(metadata.Broker{
 					ID: 1, StoreID: "a", RaftID: 1, Incarnation: 0xfedcba9876543210, Fenced: true, Level: 4, Rack: "r",
 				}), "1, written",
 			},
@@ -73,30 +75,30 @@ func TestRegisterBroker(t *testing.T) {
 		{"the same again", nil, []step{founder, second,
 			{founder.body, "1"},
 			{second.body, "2"},
-			{register(Broker{ID: 2, StoreID: "b", RaftID: 2, Link: "l2:1"}), "2"},
+			{register(metadata.Broker{ID: 2, StoreID: "b", RaftID: 2, Link: "l2:1"}), "2"},
 		}, nil},
 		{"another process with the same store", nil, []step{founder, second,
-			{register(Broker{ID: 2, StoreID: "b", Link: "l2:1", Incarnation: 7, Fenced: true}), "2, written"},
-			{register(Broker{ID: 2, StoreID: "b", Link: "l2:1", Incarnation: 7}), "2, written"},
+			{register(metadata.Broker{ID: 2, StoreID: "b", Link: "l2:1", Incarnation: 7, Fenced: true}), "2, written"},
+			{register(metadata.Broker{ID: 2, StoreID: "b", Link: "l2:1", Incarnation: 7}), "2, written"},
 		}, []string{``, `broker/2 {"store":"b","link":"l2:1","raft":2,"host":"h","port":9092,"incarnation":"7"}`}},
 		{"a row of a time when there was one node", []string{`broker/1 {"store":"a","host":"h","port":9092}`},
 			[]step{founder, second}, []string{
 				`broker/1 {"store":"a","link":"l1:1","raft":1,"host":"h","port":9092}`,
 			}},
 		{"a wiped node", nil, []step{founder, second, {create("t", 1, 1, 2), "written"}, {create("u", 1, 1), "written"},
-			{register(Broker{ID: 2, StoreID: "b2", Link: "l2:1"}), "3, written"},
-			{register(Broker{ID: 2, StoreID: "b3", Link: "l2:1"}), "4, written"},
-			{register(Broker{ID: 2, StoreID: "b3", Link: "l2:1"}), "4"},
+			{register(metadata.Broker{ID: 2, StoreID: "b2", Link: "l2:1"}), "3, written"},
+			{register(metadata.Broker{ID: 2, StoreID: "b3", Link: "l2:1"}), "4, written"},
+			{register(metadata.Broker{ID: 2, StoreID: "b3", Link: "l2:1"}), "4"},
 			{third.body, "5, written"},
 		}, []string{``, `broker/2 {"store":"b3","link":"l2:1","raft":4,"host":"h","port":9092}`, ``,
 			`topic/t [{"number":2,"replicas":[{"broker":1,"raft":1},{"broker":2,"raft":4}],"founders":2,"next":5}]`,
 			`topic/u [{"number":3,"replicas":[{"broker":1,"raft":1}],"founders":1}]`,
 		}},
 		{"the founder, wiped", nil, []step{founder, second, {create("t", 2, 1, 2), "written"},
-			{register(Broker{ID: 1, StoreID: "a2", Link: "l1:1"}), "3, written"},
+			{register(metadata.Broker{ID: 1, StoreID: "a2", Link: "l1:1"}), "3, written"},
 			// The old folder, put back, has no claim to what it had.
 			{
-				register(Broker{ID: 1, StoreID: "a", RaftID: 1, Link: "l1:1"}),
+				register(metadata.Broker{ID: 1, StoreID: "a", RaftID: 1, Link: "l1:1"}),
 				"STALE_BROKER_EPOCH: The data folder of broker 1 (store a) was once of this cluster, and is not " +
 					"registered any more.",
 			},
@@ -107,7 +109,7 @@ func TestRegisterBroker(t *testing.T) {
 		{"a wiped node with partitions of a time when there was one", []string{
 			`broker/1 {"store":"a","host":"h","port":9092}`,
 			`topic/t {"partitions":[{"number":1,"replicas":[{"broker":1,"raft":1}]}]}`,
-		}, []step{founder, second, {register(Broker{ID: 1, StoreID: "a2", Link: "l1:1"}), "3, written"}},
+		}, []step{founder, second, {register(metadata.Broker{ID: 1, StoreID: "a2", Link: "l1:1"}), "3, written"}},
 			[]string{``, ``,
 				`topic/t [{"number":1,"replicas":[{"broker":1,"raft":2}],"next":3}]`,
 			}},
@@ -115,46 +117,46 @@ func TestRegisterBroker(t *testing.T) {
 			"no store", nil,
 			[]step{
 				{
-					register(Broker{ID: 1, RaftID: 1}),
+					register(metadata.Broker{ID: 1, RaftID: 1}),
 					"INVALID_REGISTRATION: Broker 1 says no store id; start it with a data folder of its own.",
 				},
 			}, nil,
 		},
 		{"a copied folder", nil, []step{founder,
 			{
-				register(Broker{ID: 2, StoreID: "a", Link: "l2:1"}),
+				register(metadata.Broker{ID: 2, StoreID: "a", Link: "l2:1"}),
 				"INVALID_REGISTRATION: The data folder of broker 2 is a copy of broker 1's (store a); two nodes " +
 					"can't share a folder. Start broker 2 with an empty one.",
 			},
 		}, nil},
 		{"a link address that another has", nil, []step{founder, second,
 			{
-				register(Broker{ID: 3, StoreID: "c", Link: "l2:1"}),
+				register(metadata.Broker{ID: 3, StoreID: "c", Link: "l2:1"}),
 				"INVALID_REGISTRATION: Broker 2 has the link address l2:1 already; give broker 3 another one, or, " +
 					"where it takes the place of broker 2, start it with that node id.",
 			},
 			{&FenceBroker{ID: 2}, "written"},
-			{register(Broker{ID: 3, StoreID: "c", Link: "l2:1"}), "3, written"},
+			{register(metadata.Broker{ID: 3, StoreID: "c", Link: "l2:1"}), "3, written"},
 		}, nil},
 		{"levels", nil, []step{
-			{register(Broker{ID: 1, StoreID: "a", RaftID: 1, Level: 2}), "1, written"},
+			{register(metadata.Broker{ID: 1, StoreID: "a", RaftID: 1, Level: 2}), "1, written"},
 			{
-				register(Broker{ID: 2, StoreID: "b", Level: 1}),
+				register(metadata.Broker{ID: 2, StoreID: "b", Level: 1}),
 				"UNSUPPORTED_VERSION: Broker 2 is of an older version (feature level 1) than the cluster has " +
 					"already (2); start the version that the other brokers run.",
 			},
-			{register(Broker{ID: 2, StoreID: "b", Level: 3}), "2, written"},
-			{register(Broker{ID: 2, StoreID: "b", Level: 2}), "2, written"}, // what the cluster has is what all know
-			{register(Broker{ID: 2, StoreID: "b", Level: 3}), "2, written"},
-			{register(Broker{ID: 1, StoreID: "a", Level: 3}), "1, written"},
+			{register(metadata.Broker{ID: 2, StoreID: "b", Level: 3}), "2, written"},
+			{register(metadata.Broker{ID: 2, StoreID: "b", Level: 2}), "2, written"}, // the cluster has what all know
+			{register(metadata.Broker{ID: 2, StoreID: "b", Level: 3}), "2, written"},
+			{register(metadata.Broker{ID: 1, StoreID: "a", Level: 3}), "1, written"},
 			{
-				register(Broker{ID: 1, StoreID: "a", Level: 2}),
+				register(metadata.Broker{ID: 1, StoreID: "a", Level: 2}),
 				"UNSUPPORTED_VERSION: Broker 1 is of an older version (feature level 2) than the cluster has " +
 					"already (3); start the version that the other brokers run.",
 			},
 		}, nil},
 		{"fencing", nil, []step{founder,
-			{register(Broker{ID: 2, StoreID: "b", Incarnation: 7}), "2, written"},
+			{register(metadata.Broker{ID: 2, StoreID: "b", Incarnation: 7}), "2, written"},
 			{&FenceBroker{ID: 2, Incarnation: 6}, ""},
 			{&FenceBroker{ID: 3, Incarnation: 6}, ""},
 			{&FenceBroker{ID: 2, Incarnation: 7}, "written"},
@@ -178,7 +180,7 @@ func TestRegisterBroker(t *testing.T) {
 				{unregister(2), "written"},
 				{unregister(2), "BROKER_ID_NOT_REGISTERED: Broker 2 is not registered."},
 				{
-					register(Broker{ID: 2, StoreID: "b", RaftID: 2, Link: "l2:1"}),
+					register(metadata.Broker{ID: 2, StoreID: "b", RaftID: 2, Link: "l2:1"}),
 					"STALE_BROKER_EPOCH: The data folder of broker 2 (store b) was once of this cluster, and is " +
 						"not registered any more.",
 				},
@@ -189,7 +191,7 @@ func TestRegisterBroker(t *testing.T) {
 			l := newLab(t)
 			for _, kv := range test.old {
 				key, value, _ := strings.Cut(kv, " ")
-				l.rows = append(l.rows, partition.KeyValue{Key: []byte(key), Value: []byte(value)})
+				l.rows = append(l.rows, record.KeyValue{Key: []byte(key), Value: []byte(value)})
 			}
 			l.restart()
 			for i, s := range test.steps {
@@ -242,7 +244,7 @@ func messageOf(code int16, message *string) error {
 // told are the rows of the brokers and then those of the topics, without their ids.
 func (l *lab) told() (out []string) {
 	for _, b := range l.c.image.Brokers() {
-		kv := brokerRow(b)
+		kv := metadata.BrokerRow(b)
 		out = append(out, string(kv.Key)+" "+string(kv.Value))
 	}
 	for _, t := range l.c.image.Topics() {
@@ -250,7 +252,7 @@ func (l *lab) told() (out []string) {
 		if err != nil {
 			l.t.Fatal(err)
 		}
-		out = append(out, topicPrefix+t.Name+" "+string(partitions))
+		out = append(out, "topic/"+t.Name+" "+string(partitions))
 	}
 	return out
 }
@@ -266,7 +268,8 @@ func TestWipedBrokerInOneBatch(t *testing.T) {
 			t.Fatal(kafka.CodeName(a.ErrorCode))
 		}
 	}
-	out := l.c.Handle(time.Time{}, &partition.Request{Body: &RegisterBroker{Broker: Broker{ID: 2, StoreID: "new"}}})
+	out := l.c.Handle(time.Time{},
+		&partition.Request{Body: &RegisterBroker{Broker: metadata.Broker{ID: 2, StoreID: "new"}}})
 	bytes := 0
 	for _, kv := range out.Records {
 		bytes += len(kv.Key) + len(kv.Value)
@@ -285,13 +288,49 @@ func TestWipedBrokerInOneBatch(t *testing.T) {
 // A broker of the previous version was given up with the metadata, and comes back: it names the partitions that its
 // folder holds. They go on as they were.
 func TestFormerStoreOfThePreviousVersion(t *testing.T) {
-	var former FormerStore
+	var former metadata.FormerStore
 	if err := json.Unmarshal([]byte(`{"store":"b","marks":[0],"partitions":[1]}`), &former); err != nil {
 		t.Fatal(err)
 	}
-	q := &RegisterBroker{Broker: Broker{ID: 2, StoreID: "c"}, Former: &former}
-	kept := q.kept(&Broker{ID: 2, StoreID: "b", Lost: true})
+	q := &RegisterBroker{Broker: metadata.Broker{ID: 2, StoreID: "c"}, Former: &former}
+	kept := q.kept(&metadata.Broker{ID: 2, StoreID: "b", Lost: true})
 	if _, ok := kept[kafka.PartitionNumber(1)]; !ok {
 		t.Errorf("kept are %v", kept)
+	}
+}
+
+// Who comes with an older copy of a folder is not registered with it. With another store id it has new raft ids, and no
+// claim to what its replicas were.
+func TestOlderCopyIsNotRegistered(t *testing.T) {
+	mark := func(number, process uint64) uint64 { return number<<32 | process }
+	l := newLab(t, 1, 2, 3)
+	q := topic("t", -1)
+	q.NumPartitions, q.ReplicationFactor = 1, 3
+	l.create(q)
+	const refused = "STALE_BROKER_EPOCH: the data folder of node 2 (store s2) is an older copy, " +
+		"such as a restored backup: the node has run since with what this copy lacks"
+	for i, s := range []struct {
+		store string
+		marks []uint64
+		want  string
+	}{
+		{"s2", []uint64{0, mark(1, 1)}, "2, written"},
+		{"s2", []uint64{0, mark(1, 1)}, "2"},
+		{"s2", []uint64{0, mark(1, 1), mark(2, 1)}, "2, written"},
+		{"s2", []uint64{0, mark(1, 1), mark(2, 2)}, refused},
+		{"s2", []uint64{0, mark(1, 1), mark(2, 2), mark(3, 2)}, refused},
+		{"s2", []uint64{0, mark(1, 1), mark(2, 1), mark(3, 1), mark(4, 1)}, "2, written"},
+		{"s2", nil, "2, written"}, // by a version without marks
+		{"s2", []uint64{0, mark(1, 1), mark(2, 1), mark(3, 1), mark(4, 1), mark(5, 1)}, "2, written"},
+		{"new", []uint64{0, mark(1, 3)}, "4, written"},
+	} {
+		q := &RegisterBroker{Broker: metadata.Broker{ID: 2, StoreID: s.store, Host: "h"}, Marks: s.marks}
+		if got := said(l.ask(q)); got != s.want {
+			t.Errorf("step %d: %q, want %q", i, got, s.want)
+		}
+		l.restart()
+	}
+	if r, _ := l.c.image.Topic("t").Partitions[0].ReplicaOn(kafka.BrokerID(2)); r.RaftID != 4 {
+		t.Errorf("its replica is %d", r.RaftID)
 	}
 }

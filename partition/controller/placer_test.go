@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"fmt"
@@ -10,12 +10,13 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // brokersIn returns brokers by id, from 1 on, in racks; a rack with a minus before it stands for a fenced broker.
-func brokersIn(racks ...string) (out []*Broker) {
+func brokersIn(racks ...string) (out []*metadata.Broker) {
 	for i, rack := range racks {
-		b := &Broker{ID: kafka.BrokerID(i + 1), Rack: rack}
+		b := &metadata.Broker{ID: kafka.BrokerID(i + 1), Rack: rack}
 		if rack != "" && rack[0] == '-' {
 			b.Rack, b.Fenced = rack[1:], true
 		}
@@ -29,7 +30,7 @@ func nobody(kafka.BrokerID) bool { return false }
 func TestPlace(t *testing.T) {
 	for _, test := range []struct {
 		name    string
-		brokers []*Broker
+		brokers []*metadata.Broker
 		factor  int
 		want    string // of the partitions from number 0 on
 	}{
@@ -112,7 +113,7 @@ func TestReplicationFactors(t *testing.T) {
 	type factors struct{ set, internal, asked int16 }
 	for _, test := range []struct {
 		name    string
-		brokers []*Broker
+		brokers []*metadata.Broker
 		f       factors
 		want    string // replicas of a topic and of an internal one, or why there is none
 	}{
@@ -145,7 +146,7 @@ func TestReplicationFactors(t *testing.T) {
 	} {
 		l := newLab(t)
 		for _, b := range test.brokers {
-			l.c.write(&partition.Outcome{}, brokerRow(b))
+			l.c.write(&partition.Outcome{}, metadata.BrokerRow(b))
 		}
 		l.c.o.DefaultReplicationFactor = test.f.set
 		q := topic("a", 1)
@@ -190,11 +191,11 @@ func TestDefaultOfTwoBrokers(t *testing.T) {
 	one := topic("one", 4)
 	one.ReplicationFactor = 1
 	l.create(topic("default", 4), one)
-	l.ask(&CreateInternalTopic{Topic: OffsetsTopic, Partitions: 4, ReplicationFactor: -1})
+	l.ask(&CreateInternalTopic{Topic: metadata.OffsetsTopic, Partitions: 4, ReplicationFactor: -1})
 	more := kmsg.NewPtrCreatePartitionsRequest()
 	more.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: "default", Count: 6}}
 	l.ask(more)
-	for name, want := range map[string]string{"default": "[2 2 2 2 2 2]", OffsetsTopic: "[2 2 2 2]"} {
+	for name, want := range map[string]string{"default": "[2 2 2 2 2 2]", metadata.OffsetsTopic: "[2 2 2 2]"} {
 		if got := fmt.Sprint(brokers(name)); got != want {
 			t.Errorf("%s is on brokers %s, want %s", name, got, want)
 		}
@@ -217,7 +218,7 @@ func TestDefaultWhileBrokersAreAway(t *testing.T) {
 	}
 	l.ask(&FenceBroker{ID: 3})
 	factor("a-third-without-replicas", 1)
-	l.ask(&RegisterBroker{Broker: Broker{ID: 3, StoreID: "s3", Host: "h"}})
+	l.ask(&RegisterBroker{Broker: metadata.Broker{ID: 3, StoreID: "s3", Host: "h"}})
 	factor("it-serves", 3)
 	l.ask(&FenceBroker{ID: 3})
 	factor("it-restarts", 3)
@@ -258,7 +259,8 @@ func TestPlaceWhileBrokersAreDrained(t *testing.T) {
 			l.create(q)
 		}
 		for _, id := range test.draining {
-			l.c.write(&partition.Outcome{}, configRow(brokerResource(id), map[string]string{DrainingConfig: "true"}))
+			l.c.write(&partition.Outcome{},
+				metadata.ConfigRow(brokerResource(id), map[string]string{metadata.DrainingConfig: "true"}))
 		}
 		for _, id := range test.fenced {
 			l.ask(&FenceBroker{ID: id})

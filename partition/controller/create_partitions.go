@@ -1,4 +1,4 @@
-package metadata
+package controller
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // createPartitions serves CreatePartitions: a topic can grow, never shrink.
@@ -60,18 +61,18 @@ func (c *Controller) grow(out *partition.Outcome, q *kmsg.CreatePartitionsReques
 	}
 	t := *old
 	t.Partitions = append(slices.Clone(old.Partitions), c.partitions(assignment)...)
-	next := c.image.counter(nextPartition, firstPartition) + int64(more)
-	c.write(out, topicRow(&t), counterRow(nextPartition, next))
+	next := c.image.NextPartition() + kafka.PartitionNumber(more)
+	c.write(out, metadata.TopicRow(&t), metadata.NextPartitionRow(next))
 	return nil
 }
 
 // assignmentOfMore returns the brokers of each new partition: those that the request names, or as many as the old ones
 // have.
 func (c *Controller) assignmentOfMore(
-	q *kmsg.CreatePartitionsRequestTopic, more int, old *Topic,
+	q *kmsg.CreatePartitionsRequestTopic, more int, old *metadata.Topic,
 ) ([][]kafka.BrokerID, error) {
 	if q.Assignment == nil {
-		return c.place(int32(more), int16(len(old.Partitions[0].Wish())), old.grows())
+		return c.place(int32(more), int16(len(old.Partitions[0].Wish())), growsByItself(old))
 	}
 	if len(q.Assignment) != more {
 		return nil, kafka.Errorf(kerr.InvalidReplicaAssignment,
