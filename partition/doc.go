@@ -68,6 +68,6 @@
 //   - The newest batches are kept in memory within a budget of all partitions together (Tails); what lies before them
 //     is read by a reader from the store, never through the partition.
 //
-// It imports partition/consensus, partition/record and partition/kafka. It knows no clock, goroutine, channel,
-// randomness or I/O.
+// It imports partition/consensus, partition/metadata, partition/record and partition/kafka. It knows no clock,
+// goroutine, channel, randomness or I/O.
 package partition

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 	"troupe/partition/record"
 )
 
@@ -76,11 +77,12 @@ type Machine interface {
 
 // A Cluster is what machines see of the cluster's metadata, as their node knows it. What it does not have may be gone,
 // or so new that the node has not heard of it. It never changes.
-type Cluster interface {
-	// IsDeleted tells whether the partition that had the number is gone for ever. That is known after a restart too.
-	IsDeleted(number kafka.PartitionNumber) bool
-	// WasDeleted tells whether this process has seen the topic go, for rows that have no number. False says nothing.
-	WasDeleted(id kafka.TopicID) bool
+type Cluster struct {
+	// Image proves that a partition is gone by its number (IsDeleted), after a restart too.
+	Image *metadata.Image
+	// DeletedTopics are the last topics that this process has seen go, oldest first. They are for rows that have no
+	// partition number. That a topic is not among them says nothing.
+	DeletedTopics []kafka.TopicID
 }
 
 // A DatedMachine is a Machine that deletes what is old, and so goes by the time of day, which a single clock may have

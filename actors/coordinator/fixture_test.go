@@ -242,7 +242,7 @@ func (s *scribe) Handle(_ time.Time, r *partition.Request) (out partition.Outcom
 func (s *scribe) MetadataChanged(_ time.Time, c partition.Cluster) (out partition.Outcome) {
 	for _, name := range slices.Sorted(maps.Keys(s.rows)) {
 		number, _ := strconv.Atoi(strings.TrimPrefix(name, "of"))
-		if c.IsDeleted(kafka.PartitionNumber(number)) {
+		if c.Image.IsDeleted(kafka.PartitionNumber(number)) {
 			delete(s.rows, name)
 			out.Records = append(out.Records, record.KeyValue{Key: []byte(s.key + "/" + name)})
 		}

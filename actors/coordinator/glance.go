@@ -23,7 +23,8 @@ func (c *coordinator) answerFromRows(o *owner, m *messages.Coordinate) (a answer
 	now := c.o.System.Now()
 	machine := c.o.dated(c.o.New(o.key))
 	out, err := machine.Restore(now, sortedRows(o.rows))
-	if err != nil || !isNothing(out) || !isNothing(machine.MetadataChanged(now, c.o.Router.View())) || !machine.Idle() {
+	if err != nil || !isNothing(out) || !isNothing(machine.MetadataChanged(now, c.o.Router.View().Cluster)) ||
+		!machine.Idle() {
 		return answer{}, false
 	}
 	if m == nil {

@@ -140,12 +140,12 @@ func (k *key) handle(m *request) {
 func (o *Options) request(ticket partition.Ticket, m *messages.Coordinate) *partition.Request {
 	return &partition.Request{
 		Ticket: ticket, Body: m.Body, ClientID: m.ClientID, ClientHost: m.ClientHost, Nonce: o.System.Nonce(),
-		Broker: m.Broker, Cluster: o.Router.View(),
+		Broker: m.Broker, Cluster: o.Router.View().Cluster,
 	}
 }
 
 func (k *key) metadataChanged() {
-	k.emit(k.o.dated(k.machine).MetadataChanged(k.o.System.Now(), k.o.Router.View()))
+	k.emit(k.o.dated(k.machine).MetadataChanged(k.o.System.Now(), k.o.Router.View().Cluster))
 }
 
 // emit hands an outcome to the coordinator, but for answers that may leave at once, and looks at when the machine wants

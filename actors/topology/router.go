@@ -18,7 +18,7 @@ import (
 // A View is the cluster as one node knows it at one moment: what the metadata log says, who leads what, and which nodes
 // are there. It is immutable.
 type View struct {
-	Image *metadata.Image
+	partition.Cluster // the image, as machines see it
 	// Upto is the end of the metadata log's part that the image is from. It only grows: a controller that comes back
 	// from a panic may know less than the view at first.
 	Upto kafka.Offset
@@ -32,7 +32,6 @@ type View struct {
 	left     map[kafka.PartitionNumber]time.Time // when this node has stopped leading, a moment ago
 	resigned map[kafka.PartitionNumber]resigned  // the last leaders, of partitions that nobody leads since
 	uptos    map[kafka.BrokerID]kafka.Offset     // how far the views of other nodes are
-	deleted  []kafka.TopicID                     // topics that earlier views had, the newest last
 }
 
 // Nodes are what has become of the nodes of a cluster, as a view has it. Who compares two moments keeps these of the
@@ -55,19 +54,11 @@ type absence struct {
 // deletedMax is how many deleted topics a view knows.
 const deletedMax = 1000
 
-// IsDeleted and WasDeleted make a view a partition.Cluster, which machines see.
-var _ partition.Cluster = (*View)(nil)
-
-// IsDeleted tells whether the partition that had the number is gone for ever.
-func (v *View) IsDeleted(number kafka.PartitionNumber) bool { return v.Image.IsDeleted(number) }
-
-// WasDeleted tells whether a topic is known to be gone, because this node has seen it go.
-func (v *View) WasDeleted(id kafka.TopicID) bool { return slices.Contains(v.deleted, id) }
-
 // NewView returns a view of an image in which nobody leads.
 func NewView(image *metadata.Image) *View {
 	return &View{
-		Image: image, left: map[kafka.PartitionNumber]time.Time{}, resigned: map[kafka.PartitionNumber]resigned{},
+		Cluster: partition.Cluster{Image: image},
+		left:    map[kafka.PartitionNumber]time.Time{}, resigned: map[kafka.PartitionNumber]resigned{},
 		uptos: map[kafka.BrokerID]kafka.Offset{},
 		Nodes: Nodes{
 			live: map[kafka.BrokerID]uint64{}, away: map[kafka.BrokerID]absence{}, full: map[kafka.BrokerID]bool{},
@@ -211,8 +202,8 @@ func (v *View) WithMetadata(rows []record.KeyValue, whole bool, upto kafka.Offse
 		return nil, err
 	}
 	next.Upto = upto
-	next.deleted = slices.Concat(v.deleted, next.Image.DeletedSince(v.Image))
-	next.deleted = next.deleted[max(0, len(next.deleted)-deletedMax):]
+	next.DeletedTopics = slices.Concat(v.DeletedTopics, next.Image.DeletedSince(v.Image))
+	next.DeletedTopics = next.DeletedTopics[max(0, len(next.DeletedTopics)-deletedMax):]
 	for _, number := range next.Image.Recovered() {
 		if l, ok := next.leaders.of(number); ok && isOfBefore(next.Image, number, l) {
 			leaders, set := next.leaders.copied()

@@ -61,7 +61,7 @@ func TestMachinesAnswersTravel(t *testing.T) {
 			asked[ticket] = body
 			answered(machine.Handle(now, &partition.Request{
 				Ticket: ticket, Body: body, ClientID: "client", Nonce: [16]byte{byte(ticket)},
-				Cluster: topology.NewRouter().View(),
+				Cluster: topology.NewRouter().View().Cluster,
 			}))
 			for range 3 {
 				if at := machine.Deadline(); !at.IsZero() {

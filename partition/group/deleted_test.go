@@ -65,7 +65,7 @@ func (n *lateNode) commits(name string, id byte, numbers ...kafka.PartitionNumbe
 		Topic: name, TopicID: kafka.TopicID{id}, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 5}},
 	}}
 	body := &group.CommitOffsets{Request: q, Numbers: numbers}
-	out := n.g.Handle(time.UnixMilli(1000), &partition.Request{Body: body, Cluster: n.view})
+	out := n.g.Handle(time.UnixMilli(1000), &partition.Request{Body: body, Cluster: n.view.Cluster})
 	n.rows = append(n.rows, out.Records...)
 	return len(out.Records) == 0
 }
@@ -74,7 +74,7 @@ func (n *lateNode) commits(name string, id byte, numbers ...kafka.PartitionNumbe
 func (n *lateNode) forgets(when string, topics ...string) {
 	n.t.Helper()
 	var got []string
-	for _, kv := range n.g.MetadataChanged(time.UnixMilli(1000), n.view).Records {
+	for _, kv := range n.g.MetadataChanged(time.UnixMilli(1000), n.view.Cluster).Records {
 		if c, ok := group.CommittedOffset(kv); ok && c.Offset == kafka.NoOffset {
 			got = append(got, c.Partition.Topic)
 		}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -113,7 +114,9 @@ func (g *Group) Answered(time.Time, uint64, any, error) partition.Outcome { retu
 // on, and else when it expires.
 func (g *Group) MetadataChanged(now time.Time, c partition.Cluster) partition.Outcome {
 	g.now = now
-	g.offsets.forget(func(o offset) bool { return c.IsDeleted(o.number) || c.WasDeleted(o.topic) })
+	g.offsets.forget(func(o offset) bool {
+		return c.Image.IsDeleted(o.number) || slices.Contains(c.DeletedTopics, o.topic)
+	})
 	return g.outcome()
 }
 

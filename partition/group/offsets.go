@@ -72,7 +72,7 @@ func (s *offsets) set(
 	switch {
 	case p.Metadata != nil && characters(*p.Metadata) > s.o.OffsetMetadataMaxBytes:
 		return kerr.OffsetMetadataTooLarge
-	case number == 0 || number >= s.committed[tp].number && !cluster.IsDeleted(number):
+	case number == 0 || number >= s.committed[tp].number && !cluster.Image.IsDeleted(number):
 	case q.Version >= 10:
 		return kerr.UnknownTopicID
 	default:

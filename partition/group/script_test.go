@@ -17,6 +17,7 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 	"troupe/partition/record"
 )
 
@@ -110,7 +111,7 @@ func (h *harness) restart() {
 		panic(err)
 	}
 	h.take(out)
-	h.take(h.g.MetadataChanged(h.now, &h.deleted))
+	h.take(h.g.MetadataChanged(h.now, h.deleted.cluster()))
 }
 
 // deleted is a cluster of which only is known what is gone.
@@ -119,12 +120,20 @@ type deleted struct {
 	topics  []kafka.TopicID
 }
 
-func (d *deleted) IsDeleted(number kafka.PartitionNumber) bool {
-	return number != 0 && slices.Contains(d.numbers, number)
-}
-
-func (d *deleted) WasDeleted(id kafka.TopicID) bool {
-	return id != kafka.TopicID{} && slices.Contains(d.topics, id)
+// cluster has all partitions that scripts name, but for those that are gone.
+func (d *deleted) cluster() partition.Cluster {
+	const next = 20
+	left := &metadata.Topic{Name: "left"}
+	for number := range kafka.PartitionNumber(next) {
+		if !slices.Contains(d.numbers, number) {
+			left.Partitions = append(left.Partitions, metadata.Partition{Number: number})
+		}
+	}
+	image, err := metadata.NewImage().Apply([]record.KeyValue{metadata.TopicRow(left), metadata.NextPartitionRow(next)})
+	if err != nil {
+		panic(err)
+	}
+	return partition.Cluster{Image: image, DeletedTopics: d.topics}
 }
 
 func (h *harness) say(format string, args ...any) {
@@ -205,9 +214,11 @@ func (h *harness) do(t *testing.T, d *datadriven.TestData) {
 		h.state()
 		return
 	case "deleted":
-		h.deleted.topics = append(h.deleted.topics, topicID(text("topic", "")))
+		if id := text("topic", ""); id != "" {
+			h.deleted.topics = append(h.deleted.topics, topicID(id))
+		}
 		h.deleted.numbers = append(h.deleted.numbers, kafka.PartitionNumber(number("number", 0)))
-		h.take(h.g.MetadataChanged(h.now, &h.deleted))
+		h.take(h.g.MetadataChanged(h.now, h.deleted.cluster()))
 		h.state()
 		return
 	case "restart":
@@ -333,7 +344,7 @@ func (h *harness) do(t *testing.T, d *datadriven.TestData) {
 	client := text("client", "")
 	h.take(h.g.Handle(h.now, &partition.Request{
 		Ticket: h.ticket, Body: body, ClientID: client, ClientHost: "/127.0.0.1",
-		Nonce: [16]byte{byte(h.ticket >> 8), byte(h.ticket)}, Cluster: &h.deleted,
+		Nonce: [16]byte{byte(h.ticket >> 8), byte(h.ticket)}, Cluster: h.deleted.cluster(),
 	}))
 	h.state()
 }
