@@ -44,6 +44,7 @@
 //   - The high watermark that a client sees does not go back with the leader's answers, whoever leads, if the client
 //     names the newest epoch that it has heard of (KIP-320). A follower that is read (KIP-392) tells its own, which may
 //     be a little less than what the leader has told before, as in Kafka, or more, while the leader's disk is slower.
+//     A follower that misses its leader, or has a full disk, refuses fetches with NOT_LEADER_OR_FOLLOWER.
 //   - On a full disk (SetFull) only records are refused or left out. Commands and votes go on, since they make room or
 //     choose who has it.
 //   - Two replicas have the same state after the same entry, with three exceptions: where segments begin is each

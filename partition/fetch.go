@@ -74,7 +74,7 @@ type AbortedTransaction struct {
 
 // ask makes its checks in the order of Kafka's Partition.readRecords.
 func (q *Fetch) ask(p *Partition, _ time.Time, who Ticket) {
-	if q.AnyReplica && !p.serving {
+	if q.AnyReplica && !p.serving && p.getsRecords() {
 		p.fetchHere(q, who)
 		return
 	}

@@ -6,6 +6,10 @@ import (
 	"troupe/partition/kafka"
 )
 
+// getsRecords tells whether a follower can keep up: its leader is there, and its disk has room. Otherwise its high
+// watermark would get older without a bound, and no error would send its readers elsewhere.
+func (p *Partition) getsRecords() bool { return p.live[p.replica.Leader()] && !p.full[p.o.RaftID] }
+
 // fetchHere answers a reader on a replica that does not lead (KIP-392). What lies below its high watermark can't
 // change. What would be wrong if it lags behind, that an offset or an epoch is beyond the log, it does not say:
 // OFFSET_NOT_AVAILABLE has the client ask again.

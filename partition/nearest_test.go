@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	pb "go.etcd.io/raft/v3/raftpb"
 
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
@@ -73,6 +74,23 @@ func TestFetchFromFollower(t *testing.T) {
 	}
 }
 
+// A follower that gets no records sends its readers away, who would take its high watermark for the end of the log.
+func TestFetchFromFollowerThatFallsBehind(t *testing.T) {
+	for name, happen := range map[string]func(*Partition){
+		"its leader is cut off": func(p *Partition) { p.SetLive([]uint64{3}) },
+		"it has no leader":      (*Partition).ForgetLeader,
+		"its disk is full":      func(p *Partition) { p.SetFull([]uint64{2}) },
+	} {
+		p := follower4(t)
+		happen(p)
+		p.Ready(time.Time{})
+		p.Ask(time.Time{}, &Fetch{Offset: 20, LeaderEpoch: 4, LastFetchedEpoch: -1, AnyReplica: true}, 1)
+		if r := p.out.Replies[0]; !errors.Is(r.Err, kerr.NotLeaderForPartition) {
+			t.Errorf("%s: it answers %+v, %v", name, r.Response, r.Err)
+		}
+	}
+}
+
 // follower4 follows in epoch 4; it holds the offsets 10 to 19, those up to 14 of epoch 1, the others of epoch 3.
 func follower4(t *testing.T) *Partition {
 	t.Helper()
@@ -84,6 +102,9 @@ func follower4(t *testing.T) *Partition {
 	if err != nil {
 		t.Fatal(err)
 	}
+	p.SetLive([]uint64{1, 3})
+	p.Step(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(1)), To: new(uint64(2)), Term: new(uint64(4))})
+	p.Ready(time.Time{})
 	p.state.logStart, p.state.highWatermark = 10, 20
 	p.state.epochs = []epochStart{{1, 10}, {3, 15}}
 	return p

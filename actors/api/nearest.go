@@ -38,7 +38,7 @@ func (p *fetchPart) useLocalReplica(r *Request, q *kmsg.FetchRequest) bool {
 }
 
 // preferredReplica returns the node that a client in a rack should rather read from than from this one, which leads:
-// one in its rack whose replica is in sync.
+// one in its rack whose replica is in sync. One with a full disk would send the client back.
 func (r *Request) preferredReplica(t *metadata.Topic, l messages.Leader, rack string, index int32) kafka.BrokerID {
 	if !r.mayReadNearest(t, rack) || l.Broker != r.env.Broker {
 		return kafka.NoBroker
@@ -48,7 +48,8 @@ func (r *Request) preferredReplica(t *metadata.Topic, l messages.Leader, rack st
 	}
 	var there []kafka.BrokerID
 	for _, id := range l.InSync {
-		if b := r.image().Broker(id); b != nil && b.Rack == rack && !b.Fenced && r.view.IsLive(id) {
+		b := r.image().Broker(id)
+		if b != nil && b.Rack == rack && !b.Fenced && r.view.IsLive(id) && !r.view.IsFull(id) {
 			there = append(there, id)
 		}
 	}
