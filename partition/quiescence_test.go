@@ -3,6 +3,8 @@ package partition
 import (
 	"testing"
 	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // A follower that has not heard that all of its log is committed does not sleep with its leader: nobody would tell it,
@@ -84,5 +86,26 @@ func TestThawedLeaderIsReplaced(t *testing.T) {
 			t.Errorf("%s: after 3 s replica 1 leads epoch %d, and replica 2 epoch %d", name, c.node(1).p.Epoch(),
 				c.node(2).p.Epoch())
 		}
+	}
+}
+
+// A vote wakes the leader as a pre-vote does: it may have fallen asleep again between the two.
+func TestVoteWakesTheLeader(t *testing.T) {
+	c := newCluster(t, 3, 3)
+	h := c.node(1)
+	h.p.Campaign()
+	c.settle()
+	for range 5 {
+		h.p.Tick(h.now)
+		c.settle()
+	}
+	if !h.p.IsAsleep() {
+		t.Fatal("the leader does not fall asleep")
+	}
+	c.give(&pb.Message{
+		Type: pb.MsgVote.Enum(), From: new(uint64(2)), To: new(uint64(3)), Term: new(uint64(h.p.Epoch() + 1)),
+	})
+	if c.settle(); h.p.IsAsleep() {
+		t.Error("the leader sleeps on")
 	}
 }

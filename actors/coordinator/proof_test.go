@@ -48,3 +48,15 @@ func TestAnswersWaitForAProofThatBeganAfterThem(t *testing.T) {
 		b.expect(slot, "a:1")
 	}
 }
+
+// That a key has no rows may be old news too, though no actor is made to say so.
+func TestAnswerFromRowsWaitsForAProof(t *testing.T) {
+	b := newBench(t, nil)
+	b.doubts = true
+	slot := b.ask("a", "count")
+	b.pass(time.Second)
+	b.expect(slot, "nothing")
+	b.system.Root().Send(b.coordinator, &messages.Reply{Slot: b.proofs[0]})
+	b.pass(time.Second)
+	b.expect(slot, "a:0")
+}
