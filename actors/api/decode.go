@@ -28,11 +28,13 @@ type Decoder struct {
 func (e *Env) NewDecoder() *Decoder { return &Decoder{env: e} }
 
 // A compressed batch may unpack to unpackedBytesMax, and on topics that take larger batches to so many times
-// max.message.bytes. Kafka has no bound, so that a request of a megabyte may cost a gigabyte's work.
+// max.message.bytes. Kafka has no bound, so that a request of a megabyte may cost a gigabyte's work. All batches of
+// a request may unpack to requestUnpackedBytes, and so many times its size more: it holds credits meanwhile.
 const (
-	unpackedBytesMax = 64 << 20
-	unpackedTimesMax = 64
-	searchedBytesMax = 1 << 30 // what is searched for a timestamp, at most: package replica's
+	requestUnpackedBytes = 256 << 20
+	unpackedBytesMax     = 64 << 20
+	unpackedTimesMax     = 64
+	searchedBytesMax     = 1 << 30 // what is searched for a timestamp, at most: package replica's
 )
 
 // plainBytesMax is how large a request without records may be. What groups store, the largest of them, is bounded by
@@ -138,6 +140,7 @@ func (d *Decoder) validate(r *Request, p *kmsg.ProduceRequest) {
 	if d.image != image {
 		d.image, d.limits = image, map[string]record.Limits{}
 	}
+	left := requestUnpackedBytes + unpackedTimesMax*r.Size
 	for i := range p.Topics {
 		t := &p.Topics[i]
 		name := ""
@@ -149,7 +152,7 @@ func (d *Decoder) validate(r *Request, p *kmsg.ProduceRequest) {
 			limits = limitsOf(image.TopicConfig(name, d.env.Broker, d.env.Static))
 			d.limits[name] = limits
 		}
-		limits.ZstdAllowed = p.Version >= 7
+		limits.ZstdAllowed, limits.UnpackedBytesLeft = p.Version >= 7, &left
 		for j := range t.Partitions {
 			b, err := record.Validate(t.Partitions[j].Records, limits, r.Received.UnixMilli())
 			if isTransactional(t.Partitions[j].Records) {

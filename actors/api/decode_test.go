@@ -3,9 +3,13 @@ package api
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"troupe/partition/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -164,5 +168,28 @@ func TestSmallBatchLeavesItsFrame(t *testing.T) {
 	}
 	if got := r.batches[1].batch; r.batches[1].err != nil || !bytes.Equal(got, make([]byte, len(big))) {
 		t.Errorf("the large batch was copied: %v", r.batches[1].err)
+	}
+}
+
+// What a request may unpack to has a bound for all its batches together: it holds memory of the node meanwhile.
+func TestRequestThatUnpacksToMuch(t *testing.T) {
+	const size = 15 << 20
+	builder := record.Builder{Codec: record.Zstd}
+	builder.Add(record.Record{Timestamp: epoch.UnixMilli(), Value: make([]byte, size)})
+	bomb, err := builder.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	batches := slices.Repeat([]kmsg.ProduceRequestTopicPartition{{Records: bomb}}, 25)
+	batches = append(batches, kmsg.ProduceRequestTopicPartition{Records: batch(t, 0, 1, 10)})
+	q := &kmsg.ProduceRequest{Version: 9, Topics: []kmsg.ProduceRequestTopic{{Topic: "orders", Partitions: batches}}}
+	r, err := newBench(t, nil).decode(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)[4:])
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range map[int]error{0: nil, 16: nil, 24: kerr.MessageTooLarge, 25: nil} {
+		if err := r.batches[i].err; !errors.Is(err, want) {
+			t.Errorf("batch %d: %v, want %v", i, err, want)
+		}
 	}
 }

@@ -21,9 +21,6 @@ const (
 	snappyBlockExtra = 64
 )
 
-// snappyBlockKept is how large a block's memory may be to be kept for the next batch.
-const snappyBlockKept = 1 << 20
-
 // A snappyUnpacker holds one unpacked block: the format has no smaller unit.
 type snappyUnpacker struct {
 	packed []byte // the blocks that are left
@@ -43,11 +40,7 @@ func (u *snappyUnpacker) open(packed []byte, maxBytes int) error {
 	return nil
 }
 
-func (u *snappyUnpacker) close() {
-	if u.packed = nil; cap(u.block) > snappyBlockKept {
-		u.block = nil
-	}
-}
+func (u *snappyUnpacker) close() { u.packed = nil }
 
 func (u *snappyUnpacker) Read(p []byte) (int, error) {
 	for u.at == len(u.block) {

@@ -29,13 +29,16 @@ type stream struct {
 }
 
 // largeBytes is how much a body may unpack to that is not unpacked alone: a few small requests with larger ones would
-// keep all cores of a node from everybody else.
-const largeBytes = 16 << 20
+// keep all cores of a node from everybody else. With snappy it is less, because one block may be the whole body.
+const (
+	largeBytes       = 16 << 20
+	largeSnappyBytes = 4 << 20
+)
 
 // A body has its turn among others, or alone where it is large or has a wide window. A codec holds up to zstdWindowKept
 // of what a few hundred bytes unpack to, so whoever waits for a turn holds nothing.
 var (
-	among = newTurns(max(16, 2*runtime.GOMAXPROCS(0)))
+	among = newTurns(max(8, runtime.GOMAXPROCS(0)))
 	alone sync.Mutex
 )
 
@@ -114,6 +117,9 @@ var (
 		LZ4:    {New: func() any { return new(lz4Unpacker) }},
 		Zstd:   {New: func() any { return &zstdUnpacker{windowMax: zstdWindowKept} }},
 	}
+	// What is unpacked alone takes much. One for each batch would be garbage faster than it is collected.
+	largeSnappy = sync.Pool{New: func() any { return new(snappyUnpacker) }}
+	wideZstd    = sync.Pool{New: func() any { return &zstdUnpacker{windowMax: zstdWindowMax} }}
 )
 
 // unpack calls walk with the body of a batch, which may unpack to maxBytes where it is compressed. Where walk fails it
@@ -126,34 +132,38 @@ func (b Batch) unpack(maxBytes int, walk func(*fieldReader) error) error {
 	if int(codec) >= len(unpackers) {
 		return kafka.Errorf(kerr.UnsupportedCompressionType, "compression type %d is unknown", codec)
 	}
-	err := unpackInTurn(codec, packed, min(maxBytes, largeBytes), walk)
+	large := largeBytes
+	if codec == Snappy {
+		large = largeSnappyBytes
+	}
+	err := unpackInTurn(codec, packed, min(maxBytes, large), walk)
 	isWide := codec == Zstd && zstdWindow(packed) > zstdWindowKept
 	switch isLarge := errors.Is(err, kerr.MessageTooLarge); {
-	case err == nil, isLarge && maxBytes <= largeBytes, !isLarge && !isWide:
+	case err == nil, isLarge && maxBytes <= large, !isLarge && !isWide:
 		return err
 	}
 	alone.Lock()
 	defer alone.Unlock()
-	if isWide { // it may refer back further than what is kept
-		return unpackWith(&zstdUnpacker{windowMax: zstdWindowMax}, codec, packed, maxBytes, walk)
+	kept := &unpackers[codec]
+	switch {
+	case isWide: // it may refer back further than the others keep
+		kept = &wideZstd
+	case codec == Snappy:
+		kept = &largeSnappy
 	}
-	return unpackKept(codec, packed, maxBytes, walk)
+	return unpackWith(kept, codec, packed, maxBytes, walk)
 }
 
 func unpackInTurn(codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
 	among.take()
 	defer among.give()
-	return unpackKept(codec, packed, maxBytes, walk)
+	return unpackWith(&unpackers[codec], codec, packed, maxBytes, walk)
 }
 
-// unpackKept unpacks with what was kept of an earlier body.
-func unpackKept(codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
-	u := unpackers[codec].Get().(unpacker)
-	defer unpackers[codec].Put(u)
-	return unpackWith(u, codec, packed, maxBytes, walk)
-}
-
-func unpackWith(u unpacker, codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
+// unpackWith unpacks with what was kept of an earlier body.
+func unpackWith(kept *sync.Pool, codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
+	u := kept.Get().(unpacker)
+	defer kept.Put(u)
 	s := streams.Get().(*stream)
 	defer streams.Put(s)
 	*s = stream{codec: codec, from: u, window: s.window, maxBytes: maxBytes}

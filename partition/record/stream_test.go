@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -101,13 +102,20 @@ func TestValidateHoldsNoMoreThanAWindow(t *testing.T) {
 
 // Many small batches that unpack to much take no more memory than a few of them, though they come at once.
 func TestManyBombsTakeLittleMemory(t *testing.T) {
-	const bombs, bytesMax = 100, 400 << 20
+	t.Run("zstd", func(t *testing.T) {
+		bomb := build(t, Builder{Codec: Zstd}, Record{Timestamp: now, Value: make([]byte, largeBytes+(4<<20))})
+		validateAtOnce(t, bomb, 100, 400<<20)
+	})
+	t.Run("snappy in one block", func(t *testing.T) {
+		plain := build(t, Builder{}, Record{Timestamp: now, Value: make([]byte, largeBytes-1000)})
+		validateAtOnce(t, repack(plain, Snappy, s2.EncodeSnappy(nil, plain[HeaderSize:])), 16, 200<<20)
+	})
+}
+
+func validateAtOnce(t *testing.T, bomb Batch, bombs int, bytesMax int64) {
 	defer func(t *turns) { among = t }(among)
 	among = newTurns(16) // however many cores there are
-	bomb := build(t, Builder{Codec: Zstd}, Record{Timestamp: now, Value: make([]byte, largeBytes+(4<<20))})
-	if len(bomb) > 64<<10 {
-		t.Fatalf("the batch has %d bytes", len(bomb))
-	}
+	runtime.GC()         // twice, which empties the pools
 	runtime.GC()
 	var before, during runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -188,7 +196,7 @@ func TestZstdWindows(t *testing.T) {
 				t.Fatalf("the frame asks for %d bytes", zstdWindow(packed.Bytes()))
 			}
 			b := repack(plain, Zstd, packed.Bytes())
-			narrow := unpackWith(&zstdUnpacker{windowMax: zstdWindowKept}, Zstd, packed.Bytes(), 64<<20,
+			narrow := unpackWith(&unpackers[Zstd], Zstd, packed.Bytes(), 64<<20,
 				func(f *fieldReader) error {
 					_, err := checkBody(f, b, roomy, now)
 					return err

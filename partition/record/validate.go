@@ -14,6 +14,9 @@ type Limits struct {
 	// UnpackedBytesMax bounds what a compressed batch may unpack to. Kafka has no such bound; without one
 	// a batch of a megabyte could unpack to a gigabyte.
 	UnpackedBytesMax int
+	// UnpackedBytesLeft, where not nil, is shared by the batches of one request. Validate subtracts what it unpacks,
+	// and refuses compressed batches once nothing is left.
+	UnpackedBytesLeft *int
 	// The range that timestamps must lie in, in milliseconds before and after now (message.timestamp.before.max.ms
 	// and .after.max.ms, KIP-937). They are not looked at with LogAppendTime.
 	TimestampBeforeMaxMillis int64
@@ -116,9 +119,17 @@ func checkHeader(b Batch, limits Limits) error {
 
 // checkRecords walks over the records: each must be well formed and they must be as many as the header says.
 func checkRecords(b Batch, limits Limits, now int64) error {
+	left := limits.UnpackedBytesLeft
+	isCounted := left != nil && b.Codec() != None
+	if isCounted && *left <= 0 {
+		return kafka.Errorf(kerr.MessageTooLarge, "the request's batches unpack to too much; send fewer at once")
+	}
 	var newest int64
 	err := b.unpack(limits.UnpackedBytesMax, func(f *fieldReader) (err error) {
 		newest, err = checkBody(f, b, limits, now)
+		if isCounted {
+			*left -= f.more.bytes
+		}
 		return err
 	})
 	if err != nil {
