@@ -276,7 +276,7 @@ func (c *conn) linger() {
 
 func (c *conn) readAll() error {
 	decoder := c.l.o.Env.NewDecoder()
-	in := bufio.NewReaderSize(patient{c}, 64<<10)
+	in := bufio.NewReaderSize(patient{c}, smallBytes)
 	for proven := 0; ; {
 		length, err := frameLength(in, c.l.o.RequestBytesMax)
 		if err != nil {

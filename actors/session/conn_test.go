@@ -187,7 +187,8 @@ func TestStalledAreCut(t *testing.T) {
 func TestGrowingRequestsAreBounded(t *testing.T) {
 	l := testListener(t)
 	l.relieving = true // so that nobody is cut on a slow machine
-	const clients, size = 40, 500_000
+	const clients, size, begun, firstBuffer = 40, 900_000, 4 + smallBytes, 4 * smallBytes
+	l.reading.Give(clients * firstBuffer) // so that all can begin
 	frame := kmsg.NewRequestFormatter().AppendRequest(nil, joining(size), 1)
 	waits := make(chan struct{}, 2*clients)
 	l.requests.OnShort(func() { waits <- struct{}{} })
@@ -196,18 +197,18 @@ func TestGrowingRequestsAreBounded(t *testing.T) {
 	var conns []net.Conn
 	for range clients {
 		c := dial(t, l)
-		if _, err := c.Write(frame[:5]); err != nil {
+		if _, err := c.Write(frame[:begun]); err != nil {
 			t.Fatal(err)
 		}
 		conns = append(conns, c)
 	}
-	for l.reading.Used() < clients*leastBytes {
+	for l.reading.Used() < 0 {
 		time.Sleep(time.Millisecond)
 	}
 	var answered sync.WaitGroup
 	for _, c := range conns {
 		answered.Go(func() {
-			_, err := c.Write(frame[5:])
+			_, err := c.Write(frame[begun:])
 			if _, read := c.Read(make([]byte, 1)); err != nil || read != nil {
 				t.Errorf("a request is not answered: %v, %v", err, read)
 			}
@@ -221,6 +222,7 @@ func TestGrowingRequestsAreBounded(t *testing.T) {
 	}
 	l.requests.Give(1 << 20)
 	answered.Wait()
+	l.reading.Take(clients * firstBuffer)
 	if used := l.reading.Used() + l.finishing.Used(); used != 0 {
 		t.Errorf("%d bytes were not given back", used)
 	}
@@ -238,12 +240,12 @@ func TestUnfinishedAreCutAtOnce(t *testing.T) {
 		client, server := net.Pipe()
 		defer client.Close()
 		c := newConn(l, server)
-		c.borrow(leastBytes, 1<<20)
+		c.borrow(smallBytes, 1<<20)
 		conns = append(conns, c)
 	}
 	l.reading.Take(1 << 20)
-	conns[0].borrow(leastBytes, 1<<20)
-	go func() { over <- !conns[1].borrow(leastBytes, 1<<20) }()
+	conns[0].borrow(smallBytes, 1<<20)
+	go func() { over <- !conns[1].borrow(smallBytes, 1<<20) }()
 	<-waits
 	l.reading.Give(1 << 20)
 	l.mu.Lock()
@@ -376,6 +378,7 @@ func TestLargeRequestsWait(t *testing.T) {
 		ask(t, c, many)
 	}()
 	<-short // it waits
+	l.reading.Take(1 << 20)
 	small := dial(t, l)
 	for range 10 {
 		ask(t, small, joining(60_000))

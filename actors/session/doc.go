@@ -10,8 +10,8 @@
 // Memory is bounded where it comes in. A reader stops reading when its connection has too many requests or bytes in
 // flight. What the connections take together are credits (actors.Credits) of five kinds, one for each stage:
 //
-//	reading    the buffer of a request; it grows as bytes arrive, so a client that announces much and sends little
-//	           takes little
+//	reading    the buffer of a request of which 64 KiB have come; it grows as bytes arrive, so a client that
+//	           announces much and sends little takes little
 //	finishing  all the rest of a buffer that has to grow when there are no reading credits left
 //	requests   what a whole request takes until it is answered, or waits for other clients; that is known before it is
 //	           decoded (api.Request.Weight)

@@ -8,23 +8,18 @@ import (
 	"net"
 )
 
-// leastBytes is the smallest buffer that a longer frame begins with.
-const leastBytes = 4 << 10
-
 // provenMax bounds what a client that has sent a large frame is believed of the next: a buffer that grows is cleared
 // and copied again and again.
 const provenMax = 2 << 20
 
 // readFrame reads the frame that begins with the given length. Its buffer is as large as what the client has shown that
 // it sends, or a few times what has arrived, so that one that announces much and sends little costs little. It borrows
-// what its buffer takes before it makes it.
+// what its buffer takes before it makes it, and makes none while the reader's own buffer has room.
 func readFrame(from *bufio.Reader, length, proven int, borrow func(n int) bool) ([]byte, error) {
-	if length > 0 {
-		if _, err := from.Peek(1); err != nil {
-			return nil, fmt.Errorf("a request of %d bytes never came: %w", length, err)
-		}
+	if first, err := from.Peek(min(length, from.Size())); err != nil {
+		return nil, fmt.Errorf("a request of %d bytes ended after %d: %w", length, len(first), err)
 	}
-	size := min(length, max(leastBytes, 4*from.Buffered(), min(proven, provenMax)))
+	size := min(length, max(4*from.Buffered(), min(proven, provenMax)))
 	var b []byte
 	for {
 		if !borrow(size - len(b)) {

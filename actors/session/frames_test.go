@@ -17,9 +17,12 @@ import (
 	"troupe/actors/topology"
 )
 
+// buffered is the size of a bufio.Reader by default.
+const buffered = 4 << 10
+
 func TestReadFrame(t *testing.T) {
 	content := bytes.Repeat([]byte("0123456789"), 100_000)
-	for _, length := range []int{0, 1, leastBytes - 1, leastBytes, leastBytes + 1, len(content)} {
+	for _, length := range []int{0, 1, buffered - 1, buffered, buffered + 1, len(content)} {
 		for name, from := range map[string]io.Reader{
 			"at once": bytes.NewReader(content), "by halves": iotest.HalfReader(bytes.NewReader(content)),
 		} {
@@ -35,9 +38,9 @@ func TestReadFrame(t *testing.T) {
 // A client that announces much and sends little costs little.
 func TestReadFrameThatNeverComes(t *testing.T) {
 	borrowed := 0
-	_, err := readFrame(bufio.NewReader(bytes.NewReader(make([]byte, 1000))), 100<<20, 0,
+	_, err := readFrame(bufio.NewReader(bytes.NewReader(make([]byte, 5000))), 100<<20, 0,
 		func(n int) bool { borrowed += n; return true })
-	if !errors.Is(err, io.ErrUnexpectedEOF) || borrowed != leastBytes {
+	if !errors.Is(err, io.ErrUnexpectedEOF) || borrowed != 4*buffered {
 		t.Errorf("borrowed %d: %v", borrowed, err)
 	}
 }
@@ -106,7 +109,7 @@ func FuzzFrames(f *testing.F) {
 			at += 4
 			borrowed := 0
 			frame, err := readFrame(in, length, proven, func(n int) bool { borrowed += n; return true })
-			if most := max(leastBytes, 4*(len(sent)-at), proven) * 4; borrowed > max(most, length) {
+			if most := max(buffered, 4*(len(sent)-at), proven) * 4; borrowed > max(most, length) {
 				t.Errorf("%d bytes were taken for a frame of which at most %d came", borrowed, len(sent)-at)
 			}
 			if err != nil {
@@ -136,4 +139,16 @@ func (p *pieces) Read(b []byte) (int, error) {
 	n := copy(b, p.rest[:min(p.size, len(p.rest))])
 	p.rest = p.rest[n:]
 	return n, nil
+}
+
+// A client that has sent less of a large request than a small one may have holds nothing that others wait for.
+func TestReadFrameBorrowsNothingForItsBeginning(t *testing.T) {
+	from := bufio.NewReaderSize(bytes.NewReader(make([]byte, 60_000)), smallBytes)
+	_, err := readFrame(from, 400_000, 0, func(n int) bool {
+		t.Errorf("it borrows %d bytes", n)
+		return true
+	})
+	if err == nil {
+		t.Error("the frame is whole")
+	}
 }
