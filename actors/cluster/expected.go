@@ -41,9 +41,11 @@ func ExpectsHost(s *config.Settings, image *metadata.Image, host string) error {
 }
 
 // isStranger tells whether a node that was met is no seed, and not registered at its address. Nobody is a stranger as
-// long as the image lacks even the own node: it may lack others as well.
-func isStranger(seeds []string, image *metadata.Image, own kafka.BrokerID, m *link.Met) bool {
+// long as the image lacks even the own node: it may lack others as well. Anybody can greet with a seed's address: where
+// another node was met there before (nil for none), this one is not the seed.
+func isStranger(seeds []string, image *metadata.Image, own kafka.BrokerID, m, before *link.Met) bool {
+	isAnother := before != nil && before.Hello.Node != 0 && before.Hello.Node != m.Hello.Node
 	b := image.Broker(m.Hello.Node)
 	isRegistered := b != nil && b.Link == m.Hello.Address
-	return image.Broker(own) != nil && !isRegistered && !slices.Contains(seeds, m.Address)
+	return image.Broker(own) != nil && !isRegistered && (isAnother || !slices.Contains(seeds, m.Address))
 }

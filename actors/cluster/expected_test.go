@@ -59,12 +59,13 @@ func TestStrangersAreTold(t *testing.T) {
 		want  bool
 	}{
 		{"a seed", image, seed, false},
+		{"it greets with a seed's address", image, at(9, seed.Address), true},
 		{"a registered node", image, at(3, "[fd00::3]:9640"), false},
 		{"at another address", image, at(3, "10.0.0.3:9640"), true},
 		{"nobody knows it", image, at(9, "10.0.0.1:9641"), true},
 		{"it knows nobody", metadata.NewImage(), at(9, "10.0.0.1:9641"), false},
 	} {
-		if got := isStranger(s.List("seeds"), c.image, 1, &c.met); got != c.want {
+		if got := isStranger(s.List("seeds"), c.image, 1, &c.met, &seed); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}
 	}

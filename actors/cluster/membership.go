@@ -269,7 +269,7 @@ func (p *membership) meet(m *link.Met) {
 // warnOfStranger says, once, that a node has come that nobody expects, where it did not have to prove anything.
 func (p *membership) warnOfStranger(m *link.Met) {
 	if !p.linksOpen || p.knocked[m.Hello.Node] == m.Hello.Address ||
-		!isStranger(p.seeds, p.router.View().Image, p.identity.NodeID, m) {
+		!isStranger(p.seeds, p.router.View().Image, p.identity.NodeID, m, p.met[m.Address]) {
 		return
 	}
 	const words = "a node has come that is no seed and was not registered at its address, and it can change the " +

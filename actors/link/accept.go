@@ -84,7 +84,7 @@ func (l *Links) welcome(raw net.Conn) {
 	if l.replace(key, a) {
 		l.o.System.Root().Send(l.pid, &arrivedAgain{theirs.Hello})
 	}
-	if lane == actors.Control {
+	if lane == actors.Control || l.peers()[theirs.Node] != theirs.Address { // a stranger may use any lane alone
 		l.o.System.Root().Send(l.pid, &greeted{theirs.Hello})
 	}
 	if err := l.receive(socket, theirs.Hello); err != nil {

@@ -113,6 +113,7 @@ func TestTLSStrangersWithCertificates(t *testing.T) {
 	ours := newAuthority(t)
 	a := startNode(t,
 		nodeOptions{id: 1, change: ours.node("one", []string{"127.0.0.1"}, "127.0.0.1", "two.example.com")})
+	a.links.SetPeers(map[kafka.BrokerID]string{9: "127.0.0.2:7"})
 	const server, client = x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth
 	web, both := []string{"www.example.com"}, []x509.ExtKeyUsage{server, client}
 	for _, c := range []struct {
@@ -132,6 +133,7 @@ func TestTLSStrangersWithCertificates(t *testing.T) {
 			"nobody expects a node at www.example.com",
 		},
 		{"the same, as a node", web, both, "two.example.com:7", "is not for two.example.com"},
+		{"the same, as a peer", web, both, "127.0.0.2:7", "is not for 127.0.0.2"},
 		{"one without an address", []string{"127.0.0.1"}, both, "", "no HOST:PORT"},
 	} {
 		for _, use := range []string{forProbe, actors.Control.String()} {

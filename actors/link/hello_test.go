@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"net"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"troupe/actors"
 	"troupe/partition/kafka"
 )
 
@@ -269,4 +271,19 @@ func FuzzGreeting(f *testing.F) {
 			t.Errorf("%+v came back as %+v: %v", g, back, err)
 		}
 	})
+}
+
+// The owner hears of a node that is no peer on whichever lane it comes: any lane delivers what it says.
+func TestStrangerIsMetOnAnyLane(t *testing.T) {
+	a := startNode(t, nodeOptions{id: 1})
+	c, err := net.Dial("tcp", a.addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	hello := Hello{Cluster: "c", Node: 9, Store: "nine", Incarnation: 1, Address: "127.0.0.1:7", Level: 1}
+	if err := writeGreeting(c, greeting{Hello: hello, For: actors.Data.String()}); err != nil {
+		t.Fatal(err)
+	}
+	untilEvent(a, "the stranger", func(m *Met) bool { return m.Hello.Node == 9 })
 }
