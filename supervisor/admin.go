@@ -62,14 +62,20 @@ func (o *adminOptions) watching() *http.ServeMux {
 	return mux
 }
 
+// portHeaderBytesMax bounds what is parsed before the gate is asked. Tiny headers take twenty times their size.
+const portHeaderBytesMax = 16 << 10
+
 // servePort serves the port until Close.
 func (a *admin) servePort(l net.Listener) {
-	a.serve(l, newGate(l.Addr(), a.o.Hosts).guard(a.o.watching()))
+	a.serve(l, newGate(l.Addr(), a.o.Hosts).guard(a.o.watching()), portHeaderBytesMax)
 }
 
 // serve serves a listener until Close.
-func (a *admin) serve(l net.Listener, handler http.Handler) {
-	server := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second, ConnState: (&crowd{}).changed}
+func (a *admin) serve(l net.Listener, handler http.Handler, headerBytesMax int) {
+	server := &http.Server{
+		Handler: handler, ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: headerBytesMax,
+		ConnState: (&crowd{}).changed,
+	}
 	a.servers = append(a.servers, server)
 	go func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {

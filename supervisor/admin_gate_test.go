@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"strings"
 	"testing"
 	"time"
 )
@@ -60,5 +61,24 @@ func TestProfilesEnd(t *testing.T) {
 		if a.Code != http.StatusOK || a.Body.Len() == 0 {
 			t.Errorf("%s: %d %s", path, a.Code, a.Body)
 		}
+	}
+}
+
+// Headers are parsed before the gate is asked, so the port takes few.
+func TestPortRefusesLargeHeaders(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := &admin{}
+	a.servePort(l)
+	defer a.servers[0].Close()
+	answer, err := http.Get("http://" + l.Addr().String() + "/" + strings.Repeat("x", 30_000))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
+		t.Errorf("the port answers %s", answer.Status)
 	}
 }

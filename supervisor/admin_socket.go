@@ -36,7 +36,7 @@ func (a *admin) serveSocket(dataDir string) {
 	mux := a.o.watching()
 	serveRecovery(mux, a.o.Logger, a.o.Operator.Lost, a.o.Operator.Recover)
 	mux.Handle("/debug/pprof/", endWithin(profileWithin, profiles()))
-	a.serve(l, mux)
+	a.serve(l, mux, http.DefaultMaxHeaderBytes) // a recovery may name thousands of partitions
 }
 
 func profiles() http.Handler {
