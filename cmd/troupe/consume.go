@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 type consuming struct {
@@ -214,21 +215,28 @@ func (q *consuming) noteStart(ctx context.Context, member *kgo.Client, offsets m
 // joinWithin is how long a group may take to begin: members that have died are waited for.
 const joinWithin = time.Minute
 
-// endInSilence calls end when nothing has come for as long as --timeout says, and returns what to call when something
-// has. Of a group's time only what follows its first assignment counts: until then others may have to be waited for,
-// for the coordinator's group.initial.rebalance.delay.ms at least.
-func (q *consuming) endInSilence(end func()) (heard func()) {
-	if q.timeout == 0 {
-		return func() {}
+// poll waits for so many records at most. It is over when the context has ended, or none has come for as long as
+// --timeout says. Of a group's time only what follows its first assignment counts: until then others may have to be
+// waited for, for the coordinator's group.initial.rebalance.delay.ms at least.
+func (q *consuming) poll(ctx context.Context, client *kgo.Client, records int) (fetches kgo.Fetches, over bool) {
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	if q.timeout > 0 {
+		silence := time.AfterFunc(joinWithin, end)
+		defer silence.Stop()
+		defer q.onceAssigned(func() { silence.Reset(q.timeout) })()
 	}
-	silence := time.AfterFunc(joinWithin, end)
-	heard = func() { silence.Reset(q.timeout) }
-	if q.group == "" {
-		heard()
-	} else {
-		context.AfterFunc(q.assigned, heard)
+	fetches = client.PollRecords(ctx, records)
+	return fetches, ctx.Err() != nil && fetches.NumRecords() == 0
+}
+
+// onceAssigned calls f when it is known what to read, unless stop is called before.
+func (q *consuming) onceAssigned(f func()) (stop func() bool) {
+	if q.group != "" && q.assigned.Err() == nil {
+		return context.AfterFunc(q.assigned, f)
 	}
-	return heard
+	f()
+	return func() bool { return false }
 }
 
 // silence says why nothing may have come.
@@ -260,13 +268,13 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 	out := bufio.NewWriter(b.c.out)
 	reading, end := context.WithCancel(ctx)
 	defer end()
-	heard := q.endInSilence(end)
 	unheard := b.c.hintLater(q.silence())
 	defer unheard.Stop()
+	unheard.Reset(joinWithin)
+	defer q.onceAssigned(func() { unheard.Reset(hintAfter) })()
 	go q.watchLeaders(reading, client, b.lookout)
 	for left := cmp.Or(q.count, math.MaxInt); left > 0; {
-		fetches := client.PollRecords(reading, min(left, 10_000))
-		over := reading.Err() != nil
+		fetches, over := q.poll(reading, client, min(left, 10_000))
 		for _, e := range fetches.Errors() {
 			if !over && !q.joinsAgain(e.Err) {
 				return refusal("topic "+e.Topic, e.Err, "")
@@ -293,9 +301,8 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 		case ctx.Err() != nil:
 			return nil
 		case over:
-			return q.isRead(ctx, client, b.lookout)
+			return q.isRead(ctx, client)
 		}
-		heard()
 	}
 	return nil
 }
@@ -332,7 +339,7 @@ func (q *consuming) leaderless(client *kgo.Client) []string {
 }
 
 // isRead tells, once nothing has come for a while, whether that was for want of records.
-func (q *consuming) isRead(ctx context.Context, client *kgo.Client, l *lookout) error {
+func (q *consuming) isRead(ctx context.Context, client *kgo.Client) error {
 	if q.group != "" && q.assigned.Err() == nil {
 		return fmt.Errorf("group %s has not said within %s what to read; see 'troupe group describe %s'",
 			q.group, joinWithin, q.group)
@@ -343,9 +350,16 @@ func (q *consuming) isRead(ctx context.Context, client *kgo.Client, l *lookout) 
 	if err != nil {
 		return fmt.Errorf("there may be more records: %w", err)
 	}
+	answers := map[int32]bool{-1: false} // by leader; the client may have named them from its cache
 	for _, p := range t.Partitions.Sorted() {
-		if (len(q.partitions) == 0 || slices.Contains(q.partitions, p.Partition)) &&
-			(p.Leader < 0 || l.misses(p.Leader)) {
+		if len(q.partitions) > 0 && !slices.Contains(q.partitions, p.Partition) {
+			continue
+		}
+		if _, asked := answers[p.Leader]; !asked {
+			_, err := client.Broker(int(p.Leader)).RetriableRequest(ctx, kmsg.NewPtrApiVersionsRequest())
+			answers[p.Leader] = err == nil
+		}
+		if !answers[p.Leader] {
 			return fmt.Errorf("there may be more records: partition %d of topic %s has no leader that answers",
 				p.Partition, q.topic)
 		}

@@ -88,7 +88,7 @@ type lagView struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Committed int64  `json:"committed"` // -1 for nothing
-	End       int64  `json:"end"`
+	End       int64  `json:"end"`       // -1 where it is not known
 	Lag       int64  `json:"lag"`
 	Member    string `json:"member,omitempty"`
 	Host      string `json:"host,omitempty"`
@@ -124,6 +124,9 @@ func newGroupDescribe(c *console) *cobra.Command {
 				for _, l := range g.Lag.Sorted() {
 					v := lagView{
 						Topic: l.Topic, Partition: l.Partition, Committed: l.Commit.At, End: l.End.Offset, Lag: l.Lag,
+					}
+					if l.End.Err != nil || l.End.Topic == "" { // no leader has told it
+						v.End = -1
 					}
 					if l.Member != nil {
 						v.Member, v.Host = l.Member.MemberID, l.Member.ClientHost

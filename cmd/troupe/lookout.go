@@ -153,13 +153,6 @@ func (l *lookout) tell(format string, args ...any) {
 	}
 }
 
-// misses tells whether a broker does not answer.
-func (l *lookout) misses(id int32) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.silent[id]
-}
-
 // OnClientClosed is called when the client is closed. Connections that it had begun may still fail.
 func (l *lookout) OnClientClosed(*kgo.Client) {
 	l.mu.Lock()

@@ -10,10 +10,12 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -260,6 +262,39 @@ func TestConsumeFromBrokerThatEnds(t *testing.T) {
 	}
 }
 
+// A firstWrite is an output that calls a function before it takes anything.
+type firstWrite struct {
+	before func()
+	once   sync.Once
+	lines  int
+}
+
+func (w *firstWrite) Write(p []byte) (int, error) {
+	w.once.Do(w.before)
+	w.lines += bytes.Count(p, []byte("\n"))
+	return len(p), nil
+}
+
+// With --timeout the command ends with 0 only where all is read: neither a slow output nor a frozen broker is silence.
+func TestConsumeTimeoutIsNoEndOfRecords(t *testing.T) {
+	const records = 30_000
+	server := launch(t, anyPorts(t.TempDir())...)
+	code, _, stderr := troupe(t, strings.Repeat("a\n", records), "produce", "orders", "-b", server.kafka)
+	if code != exitOK {
+		t.Fatal(stderr)
+	}
+	args := []string{"consume", "orders", "--from-beginning", "--timeout", "2s", "-b", server.kafka}
+	slow := &firstWrite{before: func() { time.Sleep(2500 * time.Millisecond) }}
+	if code := run(t.Context(), args, nil, slow, io.Discard); code != exitOK || slow.lines != records {
+		t.Errorf("with a slow output it ends with %d after %d records", code, slow.lines)
+	}
+	freezing := &firstWrite{before: func() { _ = server.cmd.Process.Signal(syscall.SIGSTOP) }}
+	defer server.kill()
+	if code := run(t.Context(), args, nil, freezing, io.Discard); code != exitFailed {
+		t.Errorf("with a frozen broker it ends with %d", code)
+	}
+}
+
 // A member that has lost its group waits to join it again, but for what stays refused, and for a command that has to
 // tell whether all is read.
 func TestConsumeGroupThatIsLost(t *testing.T) {
@@ -305,12 +340,23 @@ func TestConsumeWithoutLeader(t *testing.T) {
 	if code, _, stderr := troupe(t, "", args...); code != exitOK {
 		t.Fatal(stderr)
 	}
+	admin := kadm.NewClient(c.client())
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("orders", 0, 0, -1)
+	offsets.AddOffset("orders", 1, 0, -1)
+	if err := admin.CommitAllOffsets(ctx, "billing", offsets); err != nil {
+		t.Fatal(err)
+	}
 	c.servers[1].kill()
 	said := &process{t: t, log: &processLog{}, ended: make(chan struct{})}
 	code := make(chan int, 1)
 	go func() { code <- run(ctx, []string{"consume", "orders", "-b", c.kafka[0]}, nil, io.Discard, said.log) }()
 	said.awaitLog(ctx, "no leader, and so no records, for:")
 	said.awaitLog(ctx, "  orders-")
+	_, out, stderr := troupe(t, "", "group", "describe", "billing", "--json", "-b", c.kafka[0])
+	if !strings.Contains(out, `"end":-1`) || !strings.Contains(out, `"end":0`) {
+		t.Errorf("the end of one of the group's partitions is not known: %s%s", out, stderr)
+	}
 	read := 0
 	for p := range 4 {
 		code, _, stderr := troupe(t, "", "consume", "orders", "--partition", fmt.Sprint(p), "--offset", "0",
@@ -356,4 +402,11 @@ func TestWatchedClusterEnds(t *testing.T) {
 	if got := <-code; got != exitFailed {
 		t.Errorf("it ends with %d", got)
 	}
+}
+
+// misses tells whether a broker does not answer.
+func (l *lookout) misses(id int32) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.silent[id]
 }

@@ -187,8 +187,9 @@ func newTopicDescribe(c *console) *cobra.Command {
 				fmt.Fprintln(c.out)
 				var rows [][]any
 				for _, p := range v.Partitions {
-					rows = append(rows,
-						[]any{p.Partition, orDash(p.Leader), orDash(p.Epoch), ids(p.Replicas), ids(p.InSync)})
+					rows = append(rows, []any{
+						p.Partition, orDash(p.Leader), orDash(p.Epoch), ids(p.Replicas), cmp.Or(ids(p.InSync), "-"),
+					})
 				}
 				if err := c.print(nil, "  PARTITION\tLEADER\tEPOCH\tREPLICAS\tIN SYNC", indent(rows)); err != nil {
 					return err
@@ -229,7 +230,8 @@ func describeTopics(ctx context.Context, a *kadm.Client, names []string) ([]topi
 			Name: t.Topic, ID: kafka.TopicID(t.ID).String(), Internal: t.IsInternal, Configs: map[string]string{},
 		}
 		for _, p := range t.Partitions.Sorted() {
-			v.Partitions = append(v.Partitions, partitionView{p.Partition, p.Leader, p.LeaderEpoch, p.Replicas, p.ISR})
+			v.Partitions = append(v.Partitions,
+				partitionView{p.Partition, p.Leader, p.LeaderEpoch, p.Replicas, listed(p.ISR)})
 		}
 		described, _ := configs.On(t.Topic, nil) // nothing where the topic is gone by now
 		for _, kv := range described.Configs {
