@@ -45,6 +45,9 @@ func (b *broker) connect(ctx context.Context, o ...kgo.Opt) (*kgo.Client, error)
 	if err := b.checkNamed(ctx, first); err != nil {
 		return nil, failed(err)
 	}
+	if !first.hasController { // what needs one is tried for half a minute
+		b.c.hint(errNoController.Error())
+	}
 	b.lookout = newLookout(b.c)
 	// Not the others: a client begins with any of its seeds, and waits 20 seconds for one that is frozen.
 	return newClient(first.address, append(o, kgo.WithHooks(b.lookout))...)

@@ -66,6 +66,8 @@ a second one ends the command at once.`,
 		defer stop()
 		if terminalOf(c.in) != nil {
 			c.hint("each line is a record; Ctrl+D ends")
+			// An idle client does not notice that its broker ends. The lookout tells what comes of this.
+			go lookOften(ctx, func(time.Time) { _ = client.Ping(ctx) })
 		}
 		p := &producing{b: b, client: client, patience: min(timeout, flushWithin), offsets: acks != "0"}
 		return failed(p.run(ctx, func(line string) (*kgo.Record, error) {

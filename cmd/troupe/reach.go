@@ -20,8 +20,9 @@ const reachWithin = 5 * time.Second
 
 // An answer is what the first of some brokers to answer says.
 type answer struct {
-	address string   // where it was asked
-	named   []string // the addresses that it gives to clients, of all brokers
+	address       string   // where it was asked
+	named         []string // the addresses that it gives to clients, of all brokers
+	hasController bool
 }
 
 // firstAnswer asks the brokers that the command was told of.
@@ -79,7 +80,7 @@ func askAt(ctx context.Context, address string) (*answer, error) {
 	if err != nil {
 		return nil, unreached(address, err)
 	}
-	a := &answer{address: address}
+	a := &answer{address: address, hasController: m.ControllerID >= 0}
 	for _, b := range m.Brokers {
 		a.named = append(a.named, addressOf(b.Host, b.Port))
 	}
