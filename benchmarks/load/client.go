@@ -1,11 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"troupe/benchmarks/cluster"
@@ -81,4 +84,30 @@ func stream(c *cluster.Cluster, d time.Duration, options ...kgo.Opt) ([]time.Dur
 	defer mu.Unlock()
 	slices.Sort(took)
 	return took, failed
+}
+
+// answered waits until the leaders of all partitions of the topics tell where their logs end. That the metadata names a
+// leader says less: Kafka's does so before the broker has made the log.
+func answered(c *cluster.Cluster, topics []string, partitions int) error {
+	const again = 100 * time.Millisecond
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses()...), kgo.MetadataMinAge(again), kgo.RequestRetries(0))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+	defer cancel()
+	for _, topic := range topics { // one at a time, so that asking again costs the brokers little
+		for {
+			ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
+			if err = cmp.Or(err, ends.Error()); err == nil && len(ends[topic]) == partitions {
+				break
+			}
+			if ctx.Err() != nil {
+				return fmt.Errorf("not all leaders of %s answer: %w", topic, cmp.Or(err, ctx.Err()))
+			}
+			time.Sleep(again)
+		}
+	}
+	return nil
 }

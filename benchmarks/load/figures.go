@@ -369,6 +369,10 @@ func many(e *turn) error {
 		return err
 	}
 	e.note("create 5,000 partitions", "s", time.Since(began).Seconds())
+	if err := answered(c, topics, 100); err != nil {
+		return err
+	}
+	e.note("create 5,000 partitions, until each leader answers", "s", time.Since(began).Seconds())
 	time.Sleep(2 * time.Second)
 	memory, err := c.Memory()
 	if err != nil {
