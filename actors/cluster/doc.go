@@ -64,84 +64,100 @@
 // message (wire.Codec). What reaches nobody, because the node is not there or too much waits for it, is answered as
 // if the actor had ended; raft repeats what it loses.
 //
-// Nobody waits for an answer that nobody will give: an actor that panics answers whom it holds, and who is sent to an
-// actor that has ended is told so (actors.Undeliverable).
+// Nobody waits for an answer that nobody will give: an actor that panics answers the requests that it holds, and a
+// request to an actor that has ended is answered with an error (actors.Undeliverable).
 //
 // # Becoming a member
 //
 // A node with an empty folder asks its seeds who they are (formation.go). Any member of the cluster says where the
 // node is that leads the metadata, so one seed is enough to join (membership.go). The node registers at the controller
-// fenced, with the incarnation of its process, until its view of the metadata has that row: then it has everything
-// that was committed before it came, wherever the controller is, and may drop what is no more. Until then its replicas
-// delete nothing by retention, neither as leaders nor as followers on a full disk: the settings that it knows may be
-// older than those by which the others keep their records. One that is cut off from the metadata later goes on by the
-// settings that it has. When its partitions are led it opens its listener and registers as one that serves. A node
-// that ends has others lead first (drain.go).
+// fenced, with the incarnation of its process. It waits until its view of the metadata has that row. Then it has
+// everything that was committed before it came, wherever the controller is, and may drop the data of deleted
+// partitions. Until then its replicas delete nothing by retention, neither as leaders nor as followers on a full disk:
+// the settings that it knows may be older than those by which the others keep their records. A node that is cut off
+// from the metadata later goes on by the settings that it has. When its partitions are led it opens its listener and
+// registers again, unfenced. Before a node ends it hands its leaderships over (drain.go).
 //
-// Where nodes have certificates, one is let in only from a host at which the others expect it; where they have to prove
-// nothing, one that nobody expects is a warning (expected.go).
+// Where nodes have certificates, a caller is let in only from a host at which a node is expected. Where nodes have to
+// prove nothing, an unexpected caller is logged with a warning (expected.go).
 //
 // # A node that has lost its memory
 //
-// A data folder may be an older copy of what it was, such as a restored backup or the disk of a reverted machine: it
-// lacks what its replicas have voted and acknowledged since. Three things tell, each where the one before it can't:
+// Raft relies on a replica to remember its votes and the entries that it has acknowledged. The words used here:
 //
-//   - Marks. A mark is a counter together with a random number of the process (metadata.AddMark). The folder gets one
-//     before the node registers: at its start, after it was fenced, and every ten minutes. The node's row in the
-//     metadata has the newest one. A folder that lacks the mark of that row is refused: by another node in its answer
-//     to the greeting (admission.go), and by the controller when the node registers.
-//   - A leader's heartbeat, where the copy has the newest mark. A leader that goes on has the answers of the replicas
-//     that were on the disk (partition/consensus, Ready.Forgotten). Where the copy has a replica that was given up
-//     since, in a recovery, it is enough that the leader counts on the next one (failed.go).
-//   - A note in the folder of what a heartbeat has proved (logstore, NoteOlderCopy), since the next process may find
-//     other leaders. It greets others with the folder's first mark only, so that they refuse it for its marks.
+//   - A store is a data folder under one store id. A node registers with that id.
+//   - An older copy is a folder that was set back in time, such as a restored backup or the disk of a reverted machine.
+//     It lacks what its replicas have voted and acknowledged since.
+//   - A mark is a counter together with a random number of the process (metadata.AddMark). The folder gets a new mark
+//     before each registration: at the node's start, after it was fenced, and every ten minutes. The node's row in the
+//     metadata has the mark of the last registration.
+//   - A node begins anew when it gives its folder a new store id (logstore.Store.BeginAnew). The cluster then treats it
+//     like a node whose disk was replaced.
 //
-// Package link refuses what two greetings alone show, such as another cluster's id. Admission.Admit refuses by what the
-// metadata says, and node.heed (refusal.go) is what the refused node does then. A link that was made before the
-// metadata showed the older copy is closed (membership.link). The controller checks the same marks when a node
-// registers.
+// An older copy is detected in three ways:
 //
-// What follows is the same: the node's actors end, and it begins anew with the folder as another store (supervisor,
-// Start; logstore, BeginAnew), without a vote, like a node whose disk was replaced. As it registers the controller
-// gives it replicas with new raft ids (controller.RegisterBroker), which follow, and vote once they have the log. One
-// that serves clients already ends, and begins anew when it is started again. What its partitions have stays in the
-// folder: where it is all that is left, an operator can have it go on.
+//   - By its marks. The folder lacks the mark in the node's row. Other nodes then refuse its greeting (Admission.Admit)
+//     and close the links that they have with it (membership.link). The controller refuses its registration. What the
+//     refused node does stands at node.heed.
+//   - By a partition's leader, if the copy has the newest mark. The leader's heartbeat names a commit index beyond the
+//     replica's log (consensus.Ready.Forgotten). Or the leader has a voter on this node, and the folder holds only that
+//     voter's predecessor, which was given up in a recovery (isCountedOn).
+//   - By a note in the folder, after a restart. The node writes down what a leader has proved
+//     (logstore.Store.NoteOlderCopy), because a later leader could not prove it again. The next process greets with the
+//     folder's first mark only, and so is refused for its marks.
 //
-// A machine that is reverted together with its memory goes on with the same process. Each greeting names the folder's
-// newest marks, so that this process ends when its links connect again, and the next one has an older copy.
+// In each case the node's actors end. A node that is still starting begins anew in the same process (supervisor.Start).
+// A node that serves clients ends, and begins anew at its next start. The controller gives its replicas new raft ids
+// (controller.RegisterBroker): they follow as learners, and vote once they have the log. The old logs of its partitions
+// stay in the folder, so that an operator can recover a partition of which nothing else is left.
 //
-// Where no node is there that knows more, nothing can tell, and the cluster goes on with the older copy. A node that
-// knows more and comes later is left behind. It refuses links with the nodes that have older copies, where their marks
-// tell; elsewhere its replicas follow no leader that lacks what they have (partition/consensus). A node with an older
-// copy that was registered, and has a controller, notes the stores of those that refuse it (LeaveBehind), so that it
-// does not believe them when it starts again, until they have joined the cluster again.
+// A machine may be reverted together with its RAM, and so run the same process again. That process is refused for its
+// marks when its links reconnect, and ends. The next process has an ordinary older copy.
 //
-// A node that was given up with the metadata (recover.go) is told so when it comes back, and begins anew likewise. But
-// what its replicas have voted counts, so that they go on as they were (metadata.FormerStore), unless another one went
-// on without them. So partitions that no other node has are back with all records, unless the metadata was recovered
-// once more, by a node that did not know of that: then an operator has to have them go on, too. The log of a partition
-// of which only the lost majority knew stays in the folder, and nobody serves it any more (orphans.go).
+// # A node that is left behind
 //
-// Where two nodes have gone on with the metadata, and neither knew of the other, the later one is the cluster. Both may
-// have given the same numbers, and so nothing of the other one is taken, nor of those that have joined it: they end,
-// and are to start with empty folders. Greetings and registrations say which recovery a node, or its folder, has gone
-// by last (metadata.Image, CheckFork).
+// An older copy is not detected while all nodes that know better are down. The cluster then goes on with the copy. A
+// node that knows better and comes back later is left behind:
 //
-// # Clocks
-//
-// Records and committed offsets are deleted for their age by the lower median of the clocks of all registered nodes
-// that this one hears, its own among them, where that is behind its own (clock.go, actors.Clocks): of two clocks the
-// one behind counts, and one of three that is years off counts for nothing. After a start nothing is deleted for its
-// age before another node is heard, where there is one. A node alone has only its own clock.
+//   - If the marks show the older copy, the late node refuses to link with the copy's node. The copy's node does not
+//     begin anew, provided that it is registered and has a controller, and the late node has no other (node.judge). It
+//     notes the late node's store (logstore.Store.LeaveBehind). From then on it ignores that store's refusals, after a
+//     restart too, until the late node has joined the cluster again.
+//   - If the marks show nothing, the nodes link. The late node's replicas then follow no leader that lacks their
+//     committed entries (partition/consensus).
 //
 // # Partitions that are lost
 //
-// Where most replicas of a partition are lost for ever nothing goes on by itself. An operator says so on the machine of
-// a node whose replica is left (Operator): that replica goes on alone, and the others are given up (recover.go). They
-// keep what they hold until the partition is led without them: where the one that went on is lost before, another one
-// can go on. Who is no actor asks by questions, actors that live for one round of messages.
+// A partition that has lost most of its replicas for ever has no leader until an operator recovers it. The operator
+// does so on a node whose replica is left (Operator, recover.go). That replica goes on as the only voter, and the
+// others are given up. They keep their logs until the partition is led without them, in case the recovered replica is
+// lost before that. An Operator is no actor: it asks through actors that live for one round of messages (questions.go).
 //
-// What fails is restarted by the policy of its kind (kinds.go), alone.
+// The metadata can be recovered, too. That gives up whole nodes. Such a node is refused when it comes back, and begins
+// anew. But its folder has forgotten nothing (metadata.FormerStore):
 //
-// It imports the other packages of actors, and what lies below them.
+//   - Its replicas keep their raft ids and votes, unless their partition was recovered without them. So a partition
+//     that only this node has is back with all records.
+//   - The metadata may have been recovered once more, by a node that did not know of that. Then an operator has to
+//     recover those partitions, too.
+//   - A partition of which only the lost majority knew is not served. Its log stays in the folder (orphans.go).
+//
+// If two nodes have each recovered the metadata without knowing of the other, the later recovery is the cluster. Both
+// sides may have given the same numbers to different things. So all nodes of the earlier recovery are refused: they
+// end, and have to start with empty folders. Greetings and registrations name the last recovery that a node or its
+// folder knows (metadata.Image.CheckFork).
+//
+// # Clocks
+//
+// A clock that is ahead must not expire records and committed offsets early. So a node takes the lower median of its
+// own clock and the clocks of the registered nodes that it hears (clock.go, actors.Clocks). Ages go by that median, or
+// by the node's own clock if that is earlier. Of two clocks the earlier counts; of three, a clock that is years ahead
+// counts for nothing. After a start a node deletes nothing for its age until it has heard another node. A cluster of
+// one has only its own clock.
+//
+// # Failures and imports
+//
+// An actor that fails is restarted alone, by the policy of its kind (kinds.go).
+//
+// The package imports the other packages of actors, and what lies below them.
 package cluster
