@@ -1,14 +1,15 @@
 // # Follow one record
 //
 // A Produce with acks=all, from the socket to the disk and back. Each line names a folder and a function; » says that
-// it runs in another goroutine, or in another actor, than the line above.
+// it runs in another goroutine, or in another actor, than the line above. Package api has no actor: from Calls.Serve on
+// it runs in the session's. Package partition runs in the replica's actor.
 //
 //	actors/session       conn.readRequest       reads a frame, and takes credits for it before it is decoded
 //	actors/api           Decoder.Decode         parses the request, and checks its batches
 //	actors/session     » session.serve          keeps the answers of the connection in the order of the requests
 //	actors/api           Calls.Serve            looks up the view of the cluster, and calls the handler of the API
 //	actors/api           producing.append       finds the partition's leader, and asks it: partition.Produce
-//	actors/replica     » replica.ask            keeps who asked, and hands the question to the partition
+//	actors/replica     » replica.ask            notes where the answer goes, and asks the partition
 //	partition            Partition.append       checks the producer, stamps offset and epoch, proposes to raft
 //	partition            Partition.Ready        collects what has come of a burst of questions: writes and messages
 //	actors/replica       replica.turn           hands the writes to the store, and the messages to the links
@@ -23,7 +24,9 @@
 // On a follower the entry comes to replica.handle as a messages.Step, and takes the same way from Partition.Ready to
 // replica.written. Then its answer goes to the leader, as a Step too: with it raft may have the majority.
 //
-// A Fetch begins like a Produce. Records that are new come from memory, and others from the store:
+// A Fetch takes the way of a Produce up to Calls.Serve, and leaves by conn.writeAll. Its questions pass replica.ask,
+// too. The newest records come from memory. For older ones the partition says where they are (partition.ColdRead), and
+// the session has the node's Reader read them:
 //
 //	actors/api           fetching.ask           asks the leaders of all its partitions at once: partition.Fetch
 //	partition          » Partition.read         batches below the high watermark, or what to read from the store
@@ -32,7 +35,8 @@
 //	actors/replica     » Reader.Read            reads from the store what is not in memory
 //	actors/api         » fetching.finish        puts the response together; the batches are sent as they are stored
 //
-// An OffsetCommit goes to a machine, and its record then takes the way of a Produce:
+// An OffsetCommit goes to the state machine of its group (partition.Machine), and its record then takes the way of a
+// Produce:
 //
 //	actors/api           Request.askMachine     finds the coordinator of the group, and asks it
 //	actors/coordinator » coordinator.coordinate makes the actor of the group where there is none
