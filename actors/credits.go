@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// Credits are the bytes that something may take on a node together. Who begins something that takes bytes waits until
-// any are left, and then takes what it needs, even where that is more than is left, as in KIP-72: half a request can't
-// wait for another half, and a large one begins too. Until enough is given back nobody else begins. Credits are safe
-// for use by many goroutines; Await blocks, so no actor calls it.
+// Credits are the bytes that something may take on a node together. A caller that begins something that takes bytes
+// waits until any are left, and then takes what it needs, even where that is more than is left, as in KIP-72: half a
+// request can't wait for another half, and a large one begins too. Until enough is given back nobody else begins.
+// Credits are safe for use by many goroutines; Await blocks, so no actor calls it.
 type Credits struct {
 	limit int64
 

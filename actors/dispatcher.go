@@ -122,7 +122,7 @@ func (p *places) turns(f func()) {
 	p.help() // with what came before that was seen
 }
 
-// isCrowded tells whether turns wait for a place. Who has one then lets another in before long.
+// isCrowded tells whether turns wait for a place. An actor that has a place then lets another in before long.
 func (p *places) isCrowded() bool { return p.length.Load() > 0 }
 
 // next is the turn that has waited longest, nil where none waits.

@@ -11,8 +11,8 @@
 //	storage     an interface of the packages above; what blocks goes through Work and comes back as a message
 //	randomness  Rand
 //
-// What an actor has itself do later, once a timer is due or work is done, is a Task. It belongs to the incarnation that
-// has asked: after a panic the next one does not do it.
+// A Task is a function that an actor runs later, when a timer is due or work is done. It belongs to the actor's
+// incarnation that made it: after a panic the next incarnation drops it.
 //
 // What the node's clients take of its memory is counted in Credits. A question to an actor that is not there is
 // answered (Undeliverable). Which actors there are, who spawns whom and who sends what to whom is the business of the
@@ -34,11 +34,13 @@
 //
 //   - Of a Batch, the message that panicked is lost, and only that: the new incarnation gets the rest first.
 //   - A panic in the handler of Stopping, Stopped or Restarting, and of what comes while children end, is caught: it
-//     would leave an actor that nobody can stop. One that was told to stop is not restarted, whenever it has panicked.
+//     would leave an actor that nobody can stop. An actor that was told to stop is not restarted, whenever it has
+//     panicked.
 //   - protoactor's Stop drops the mailbox without a word: ours answers for what was in it.
 //   - A PID is known before Started is posted, and before its mailbox knows whom it serves; what comes in that moment
 //     waits for Started.
-//   - Its own strategies, ReceiveTimeout, Future and Stash are not used: they read the wall clock, race, or reorder.
+//   - protoactor's strategies, ReceiveTimeout, Future and Stash are not used: they read the wall clock, race, or
+//     reorder.
 //   - At most a fixed number of actors have a turn at once, and one that has always more to do lets others in. Those
 //     that may wait for the disk take no place from others, and those of prompt kinds, such as a link's, wait for
 //     nobody.

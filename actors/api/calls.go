@@ -53,7 +53,7 @@ func (c *Calls) Serve(r *Request) {
 	r.API.serve(r)
 }
 
-// Reply hands an answer to the request that asked. One that comes too late is dropped.
+// Reply hands an answer to the request that asked. An answer that comes too late is dropped.
 func (c *Calls) Reply(m *messages.Reply) {
 	q := c.open[m.Slot]
 	if q == nil {
@@ -79,7 +79,7 @@ func (c *Calls) Expire(now time.Time) {
 	}
 }
 
-// NodeDown ends what was asked of actors on a node that is not there any more, or has not heard it perhaps. Who asked
+// NodeDown ends what was asked of actors on a node that is not there any more, or has not heard it perhaps. The client
 // looks for the leader again.
 func (c *Calls) NodeDown(node kafka.BrokerID) {
 	address := messages.AddressOf(node)

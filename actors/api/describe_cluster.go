@@ -14,7 +14,8 @@ const (
 )
 
 // DescribeCluster, versions 0-2. v1 type of endpoint (KIP-919). v2 fenced brokers, where they are asked for (KIP-1073).
-// Who asks for these wants to see the cluster, not to reach it, and sees all nodes also where clients know one address.
+// A client that asks for these wants to see the cluster, not to reach it, and sees all nodes also where clients know
+// one address.
 func describeCluster(r *Request) {
 	q := r.Body.(*kmsg.DescribeClusterRequest)
 	response := kmsg.NewPtrDescribeClusterResponse()

@@ -18,7 +18,7 @@ func (l *layout) weight(body []byte) int {
 	return c.bytes
 }
 
-// leastTag is the size of the smallest tag. One that kmsg knows may hold others, and is counted as if it held no more
+// leastTag is the size of the smallest tag. A tag that kmsg knows may hold others, and is counted as if it held no more
 // than those.
 const leastTag = 2
 

@@ -146,7 +146,7 @@ func (f *fetching) heard(p *fetchPart, answer *partition.Fetched, err error) {
 }
 
 // look ends the first phase where there is enough to answer, or nothing to wait for. An error of a partition is told at
-// once. One that there is not holds up nobody who waits for others, as in Kafka: a client that asks for it again and
+// once. An unknown partition does not end the wait for the others, as in Kafka: a client that asks for it again and
 // again would never wait.
 func (f *fetching) look() {
 	if f.picked || f.unheard > 0 {

@@ -25,8 +25,8 @@ func (r *Request) leaderFor(t *metadata.Topic, index int32) (messages.Leader, er
 // singleBroker is the id of the one broker that clients are told of. No node has it.
 const singleBroker kafka.BrokerID = 0
 
-// advertised is a broker that leads as clients are told of it; nil where it is none that they may know. One that is cut
-// off from the controller leads until others have taken over, and is to be found as long.
+// advertised is a broker that leads as clients are told of it; nil where it is none that they may know. A broker that
+// is cut off from the controller leads until others have taken over, and is to be found as long.
 func (r *Request) advertised(image *metadata.Image, id kafka.BrokerID) *metadata.Broker {
 	if s := r.env.Single; s != nil {
 		return &metadata.Broker{ID: singleBroker, Host: s.Host, Port: s.Port}

@@ -15,7 +15,8 @@ import (
 
 // ListGroups, versions 0-5. v1 throttle time. v3 flexible. v4 states (KIP-518). v5 types (KIP-848). Every partition of
 // the offsets topic that is coordinated here is asked; where clients know one address for all nodes, every one there
-// is. One that nobody coordinates has groups that nobody else lists then: the client, which is told so, asks again.
+// is. A partition without a coordinator has groups that nobody else lists then: the client, which is told so, asks
+// again.
 func listGroups(r *Request) {
 	q := r.Body.(*kmsg.ListGroupsRequest)
 	response := kmsg.NewPtrListGroupsResponse()

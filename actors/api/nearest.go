@@ -10,8 +10,8 @@ import (
 )
 
 // A consumer that says where it stands (client.rack) reads from the nearest replica (KIP-392). The leader sends it
-// there; and a node with a replica serves it, whether it leads or not. Who does not say where it stands is served by
-// leaders alone, and so is who reads one of the cluster's own topics: other replicas may lack older records, whose
+// there; and a node with a replica serves it, whether it leads or not. A consumer without a rack is served by
+// leaders alone, and so is a consumer of one of the cluster's own topics: other replicas may lack older records, whose
 // state they have in a snapshot.
 
 // mayReadNearest tells whether a fetch from a topic may be served by a replica that does not lead.

@@ -94,7 +94,7 @@ func (a *Admission) refusedCopy(id kafka.BrokerID) {
 	a.copies[id] = a.copies[id].again(a.now())
 }
 
-// asksAgain is how long such a time must be before the node counts as one that goes on with its copy. One that does not
+// asksAgain is how long such a time must be before the node counts as one that goes on with its copy. Any other node
 // has begun anew by then, and asks no more.
 const asksAgain = time.Second
 

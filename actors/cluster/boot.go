@@ -323,8 +323,8 @@ func (n *node) isMe(v *topology.View, fenced bool) bool {
 	return b != nil && b.Incarnation == n.me.Incarnation && b.Fenced == fenced
 }
 
-// register tells the controller about this node, until it takes it. Who is not a member of the cluster yet gets a raft
-// id for its replica of the metadata.
+// register tells the controller about this node, until it takes it. A node that is not a member of the cluster yet gets
+// a raft id for its replica of the metadata.
 func (n *node) register(then func()) {
 	n.me.RaftID = n.store.Identity().Replica
 	again := func() { n.register(then) }

@@ -38,7 +38,7 @@ type Network interface {
 }
 
 // membership is a node's part in a cluster: it finds the cluster, or founds it, and keeps the links with the other
-// nodes. Who comes and goes it tells the directory and the replicas.
+// nodes. It tells the directory which nodes come and go.
 type membership struct {
 	system    *actors.System
 	router    *topology.Router
@@ -174,7 +174,7 @@ func (p *membership) handle(message any) {
 
 func (p *membership) send(to *actor.PID, message any) { p.system.Root().Send(to, message) }
 
-// start goes on as what the folder says the node is. One that belongs to a cluster has everything it needs to take
+// start goes on as what the folder says the node is. A folder that belongs to a cluster has everything it needs to take
 // part; an empty one looks for its cluster.
 func (p *membership) start() {
 	switch {
@@ -277,8 +277,8 @@ func (p *membership) warnOfStranger(m *link.Met) {
 	level.Warn(p.system.Logger()).Log("msg", words, "node", m.Hello.Node, "address", m.Hello.Address)
 }
 
-// checkCluster ends a node that has come with the data of one cluster to the seeds of another. One that has been there
-// for a while goes on: it is the seed that is wrong.
+// checkCluster ends a node that has come with the data of one cluster to the seeds of another. A node that has been
+// there for a while goes on: it is the seed that is wrong.
 func (p *membership) checkCluster(m *link.Met) {
 	other, now := m.Hello.Cluster, p.system.Now()
 	switch said, again := p.strangers[m.Address]; {

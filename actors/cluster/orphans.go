@@ -65,7 +65,7 @@ func isDispensable(view *topology.View, number kafka.PartitionNumber) bool {
 }
 
 // isLedForGood tells whether the configuration of a partition's leader stands for good. A replica that was given up may
-// go then, whoever is in that configuration: the leader counts on none that holds what is of before. One that the
+// go then, whoever is in that configuration: the leader counts on none that holds what is of before. A member that the
 // metadata does not name may be a replica of this node that was lost with its folder, and is replaced by the next.
 func isLedForGood(view *topology.View, number kafka.PartitionNumber) bool {
 	l, ok := view.LeaderOf(number)

@@ -41,8 +41,8 @@ func (p *balance) since(
 	return out
 }
 
-// toFence returns the requests that fence the brokers that have been silent for long, or are dead. One that comes back
-// registers again.
+// toFence returns the requests that fence the brokers that have been silent for long, or are dead. A broker that comes
+// back registers again.
 func (p *balance) toFence(view *topology.View) (out []*controller.FenceBroker) {
 	for _, b := range view.Image.Brokers() {
 		since, silent := p.silent[b.ID]

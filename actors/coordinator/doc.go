@@ -10,9 +10,9 @@
 //
 // The coordinator keeps the committed rows of every key, on followers too: it reads the snapshot and the log behind it
 // once, and from then on gets batches as they are applied. Actors of keys are made when there is something to do and go
-// when they are idle, so ten thousand groups are rows: who lists them, or asks about one that does not exist, is
-// answered by a machine that is made for the question. While the replica leads, what a machine wants recorded is
-// proposed in the order in which it comes here, one batch for each outcome. An answer, an error too, is parked until
+// when they are idle, so ten thousand groups are rows. A request that lists them, or asks about one that does not
+// exist, is answered by a machine that is made for the question. While the replica leads, what a machine wants recorded
+// is proposed in the order in which it comes here, one batch for each outcome. An answer, an error too, is parked until
 // the last record that its machine had proposed when it was given is applied: it may tell of what that record says.
 // Where an append fails, the machine knows things that never happened: it is dropped and made again from the rows. What
 // is proposed late, when another leader may have recorded something in between, is refused by its epoch.
@@ -35,8 +35,9 @@
 // TestMachineOfOneRow in supervisor/sim adds its row. A handler of actors/api asks any kind with Request.askMachine.
 //
 // Whoever has a request answers it: the actor of the key from when it comes there until the machine has answered, then
-// the coordinator. Each sends away who still waits when it ends, and so does the mailbox of an actor that has ended. A
-// key whose actor has panicked too often is out of service for as long as this replica leads, and its siblings go on.
+// the coordinator. When either ends it refuses the requests that it still has, and so does the mailbox of an actor that
+// has ended. A key whose actor has panicked too often is out of service for as long as this replica leads, and its
+// siblings go on.
 //
 // It imports partition, actors, actors/messages and actors/topology.
 package coordinator

@@ -98,8 +98,8 @@ func (c *coordinator) stopChild(o *owner) {
 	c.forgetIfEmpty(o)
 }
 
-// ended is told of every actor that is no more. One that nobody has stopped has panicked too often: whoever waits for
-// it, and whoever asks later, is told so, because another one would panic as well.
+// ended is told of every actor that is no more. An actor that nobody has stopped has panicked too often: whoever waits
+// for it, and whoever asks later, is told so, because another one would panic as well.
 func (c *coordinator) ended(who *actor.PID) {
 	o := c.children[who.Id]
 	if o == nil {
@@ -146,7 +146,7 @@ func (c *coordinator) wantRows(m *wantRows) {
 	}
 }
 
-// sendRows gives a child the rows of its key. One that wants them is there, and was not told to stop.
+// sendRows gives a child the rows of its key. A child that wants them is there, and was not told to stop.
 func (c *coordinator) sendRows(o *owner) {
 	c.epoch++
 	o.wants, o.epoch = false, c.epoch

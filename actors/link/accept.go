@@ -127,8 +127,8 @@ func (l *Links) awaited(socket net.Conn) {
 	l.halfOpen = slices.DeleteFunc(l.halfOpen, func(s net.Conn) bool { return s == socket })
 }
 
-// answer reads a greeting and answers it. Who does not greet first hears nothing, and who has no certificate of a node
-// hears no more than why it is refused.
+// answer reads a greeting and answers it. A caller that does not greet first hears nothing. A caller without the
+// certificate of a node hears no more than why it is refused.
 func (l *Links) answer(socket net.Conn) (net.Conn, greeting, error) {
 	if l.o.TLS != nil {
 		var err error

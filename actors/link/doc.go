@@ -10,13 +10,13 @@
 // let in (accept.go). Whether a peer is up is decided by actors: "links" is the parent of all peers, and "peer-N" dials
 // the node N.
 //
-// A message to a node is sent at most once. One that can't be sent is answered for as one to an actor that is not there
-// (actors.Undeliverable): the node is no peer or down, too much waits for it in that lane, or the Codec does not know
-// it. An answer, whose sender has nobody to tell, goes shortened where it is too much (Codec). Nothing blocks. Who
-// sends must live with losses where a connection ends: a Lost tells both sides of one that was replaced, a Down of the
-// end of all. What was not handed to the socket whole before a connection was replaced is sent on the new one. Where a
-// message has found no room in the control lane, that lane's connection is replaced as soon as nothing waits there any
-// more.
+// A message to a node is sent at most once. A message that can't be sent is treated like a message to an actor that is
+// not there (actors.Undeliverable): the node is no peer or down, too much waits for it in that lane, or the Codec does
+// not know it. An answer that is too large is sent shortened, since its sender has nobody to tell (Codec). Nothing
+// blocks. A sender must live with losses where a connection ends: a Lost tells both sides of one that was replaced, a
+// Down of the end of all. What was not handed to the socket whole before a connection was replaced is sent on the new
+// one. Where a message has found no room in the control lane, that lane's connection is replaced as soon as nothing
+// waits there any more.
 //
 // A peer is up while all lanes are connected, it is heard (heartbeats on the control lane), and says that it hears this
 // node and can answer: links work both ways or not at all. When a connection ends it is made again at once. Where that

@@ -57,8 +57,8 @@ func (r *remote) frame(pid *actor.PID, message any) (f frame, lane actors.Lane, 
 	return f, lane, ok
 }
 
-// SendSystemMessage answers as for an actor that is not there: watches and stops don't cross nodes. Who must know of a
-// node's end listens to Down.
+// SendSystemMessage answers as for an actor that is not there: watches and stops don't cross nodes. An actor that must
+// know of a node's end listens to Down.
 func (r *remote) SendSystemMessage(pid *actor.PID, message any) {
 	r.links.o.System.Actors().DeadLetter.SendSystemMessage(pid, message)
 }

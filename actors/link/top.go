@@ -64,7 +64,7 @@ func (t *top) hand(ctx actor.Context, node kafka.BrokerID, message any) {
 	}
 }
 
-// reconcile makes the peers those that are wanted. One that has to end first comes again when it has.
+// reconcile makes the peers those that are wanted. A peer that has to end first comes again when it has.
 func (t *top) reconcile(ctx actor.Context) {
 	wanted := t.links.peers()
 	for _, node := range slices.Sorted(maps.Keys(t.peers)) {

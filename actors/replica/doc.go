@@ -7,12 +7,13 @@
 //
 // The actor is batching: it hands its whole backlog to the partition, takes one set of effects, and carries them out in
 // an order that matters: index rows, writes, committed records, leadership, answers. It never blocks. Loading, reading
-// the store and searching it for a timestamp are done by workers; a read's result goes from the worker to who asked.
+// the store and searching it for a timestamp are done by workers; a read's result goes from the worker to the asking
+// actor.
 //
 // Records that have left the memory are read by the node's Reader. The replica tells a session where they are, and has
 // no part in the rest, unless they are gone by the time at which the store is read.
 //
-// A replica that panics is made again from its log. Who waited is told to try again, which is true: whether their write
+// A replica that panics is made again from its log. Waiting clients are told to try again: whether a write
 // survived is known only after the log is read. Store.Load waits for everything that was handed in before, and what the
 // store reports to the old incarnation is not for the new one.
 //
@@ -24,12 +25,13 @@
 // time. The receiver hands the whole to the partition. Whatever is lost, raft begins again.
 //
 // A replica whose partition sleeps has no timer but that of retention. It is woken by what happens to nodes: its
-// leader's node is gone, or messages from there may be lost. A replica that leads and panics, or ends, or leads to the
-// end of its vote, says so to the others (Resigned), since nobody would miss it.
+// leader's node is gone, or messages from there may be lost. A replica that leads and panics, or ends, or loses its
+// vote, says so to the others (Resigned), since nobody would miss it.
 //
 // Where most voters of a partition are lost for ever, an operator has a replica go on alone: a replacement takes over
-// within the same actor. So it does in a replica that was given up for that: it takes no part, and says what it holds.
-// Its data goes when the partition is led without it. Until then an operator can have it go on after all.
+// within the same actor. A replica that was given up in such a recovery is replaced likewise. It takes no part in raft,
+// and only says what it holds. Its data goes when the partition is led without it. Until then an operator can have it
+// go on after all.
 //
 // It imports partition, actors, actors/messages and actors/topology. Who may read what, and from when on, is never
 // decided here.

@@ -141,7 +141,7 @@ func (r *replica) tick() {
 	r.p.Tick(r.o.System.Now())
 }
 
-// step hands a message to raft. One that is for another replica, an earlier one of this node, is dropped.
+// step hands a message to raft. A message for another replica, an earlier one of this node, is dropped.
 func (r *replica) step(m *messages.Step) {
 	r.peers.heard(m.Message.GetFrom(), m.From)
 	if t := m.Message.GetType(); t == pb.MsgPreVote || t == pb.MsgVote {
@@ -197,7 +197,7 @@ func (r *replica) lost(node kafka.BrokerID) {
 	r.interrupt(node)
 }
 
-// sendRaft sends raft's messages to the other replicas. One that nobody knows is as good as lost.
+// sendRaft sends raft's messages to the other replicas. A message to a replica on no known node is dropped.
 func (r *replica) sendRaft(e *partition.Effects) {
 	for _, m := range e.Messages {
 		r.tell(m.GetTo(), &messages.Step{Partition: r.o.Partition.Number, From: r.o.Broker, Message: m})

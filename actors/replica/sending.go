@@ -51,7 +51,7 @@ type sending struct {
 	reading  bool
 }
 
-// sendSnapshot begins to send a snapshot. One that was on its way to the same replica is of no use any more.
+// sendSnapshot begins to send a snapshot. A snapshot that was on its way to the same replica is of no use any more.
 func (r *replica) sendSnapshot(of partition.Snapshotted) {
 	s := &sending{Snapshotted: of, to: of.Message.GetTo(), transfer: uint64(r.o.System.Rand(1<<62)) + 1}
 	r.drop(r.sendings[s.to])

@@ -53,8 +53,8 @@ type conn struct {
 	// What it holds of the node's memory: credits of both kinds for the request that is read, for those that are
 	// served, for those that wait for other clients, and for answers that are not written.
 	reading, finishing, serving, waiting, unsent int
-	// Since when the request that is read, and the answers, are not getting on, and how much of the latter was written
-	// since. And since when no byte of them was.
+	// Since when the request that is read, and the answers, have made no progress, and how much of the latter was
+	// written since. And since when no byte of them was.
 	slow, slowAnswers time.Time
 	taken             int
 	wrote             time.Time
@@ -357,9 +357,9 @@ func (c *conn) release() {
 	c.reading, c.finishing = 0, 0
 }
 
-// A client is getting on where one part in progressShare of what it holds moves within stalledAfter, and of a request
-// progressBytes at least. One that moved a few bytes now and then could hold all there is for hours. Whoever needs more
-// than 80 s for all of it gives up by itself: librdkafka after 60 s (socket.timeout.ms), Java's clients after 30
+// A client makes progress where one part in progressShare of what it holds moves within stalledAfter, and of a request
+// progressBytes at least. A client that moved a few bytes now and then could hold all there is for hours. Whoever needs
+// more than 80 s for all of it gives up by itself: librdkafka after 60 s (socket.timeout.ms), Java's clients after 30
 // (request.timeout.ms).
 const (
 	progressShare = 16
@@ -402,7 +402,7 @@ func (c *conn) went(n int, now time.Time) (quiet time.Duration) {
 	return 0
 }
 
-// stalled is how many bytes of the node's memory the connection holds without getting on: of half a request, and of
+// stalled is how many bytes of the node's memory the connection holds without progress: of half a request, and of
 // answers that its client does not read.
 func (c *conn) stalled(now time.Time, patience time.Duration) (reading, unsent int) {
 	c.mu.Lock()

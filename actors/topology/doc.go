@@ -5,7 +5,8 @@
 //	rows of the metadata's log, Leaders of other nodes, links ──► directory ──► View ──► Router ◄── all others
 //
 // A View is immutable. One actor of a node, the directory, makes the next one and hands it to the Router; a request
-// looks at one view from its start to its end. Who has to wait for the cluster to change asks the directory (Await).
+// looks at one view from its start to its end. An actor that has to wait for the cluster to change asks the directory
+// (Await).
 //
 // It imports actors/messages and partition/metadata, and what lies below these.
 package topology

@@ -14,9 +14,9 @@ type resigned struct {
 	at     time.Time
 }
 
-// Named returns who clients are told leads a partition: who does, or who did a moment ago where nobody does yet. A
-// partition whose leader hands over has none for a moment, and there are clients that give up where they are told so.
-// One that comes to the last leader meanwhile is told to ask again.
+// Named returns the leader that clients are told of: the current leader or, while there is none, the leader of a moment
+// ago. A partition whose leader hands over has none for a moment, and there are clients that give up where they are
+// told so. A client that comes to the last leader meanwhile is told to ask again.
 func (v *View) Named(number kafka.PartitionNumber, now time.Time) (l messages.Leader, ok bool) {
 	if l, ok = v.leaders.of(number); ok {
 		return l, true

@@ -34,8 +34,8 @@ type View struct {
 	uptos    map[kafka.BrokerID]kafka.Offset     // how far the views of other nodes are
 }
 
-// Nodes are what has become of the nodes of a cluster, as a view has it. Who compares two moments keeps these of the
-// earlier one: its view would keep all of the metadata of that time.
+// Nodes are what has become of the nodes of a cluster, as a view has it. An actor that compares two moments keeps these
+// of the earlier one: its view would keep all of the metadata of that time.
 type Nodes struct {
 	// live are the other nodes that are there. Each has a number, which is another one when it has come back.
 	live         map[kafka.BrokerID]uint64
@@ -169,8 +169,8 @@ func (n *Nodes) AwaySince(node kafka.BrokerID) (since time.Time, ok bool) {
 	return a.since, ok
 }
 
-// NodesSince tells which other nodes have gone since an earlier moment, and which have come, by id. One that has gone
-// and come back is among both.
+// NodesSince tells which other nodes have gone since an earlier moment, and which have come, by id. A node that has
+// gone and come back is among both.
 func (n *Nodes) NodesSince(was *Nodes) (gone, came []kafka.BrokerID) {
 	hasStayed := func(node kafka.BrokerID) bool { return n.live[node] == was.live[node] }
 	return slices.DeleteFunc(was.Others(), hasStayed), slices.DeleteFunc(n.Others(), hasStayed)

@@ -219,7 +219,7 @@ func optional[T any](c *coder, v **T, field func(*coder, *T)) {
 // nobodysAddress is what protoactor calls a system that has no address.
 const nobodysAddress = "nonhost"
 
-// pid is for where an actor is. One that has no address of its own node means nothing on another one.
+// pid is for where an actor is. A PID that has no address of its own node means nothing on another one.
 func (c *coder) pid(v **actor.PID) {
 	optional(c, v, func(c *coder, p *actor.PID) {
 		c.text(&p.Address)

@@ -23,8 +23,8 @@ const (
 )
 
 // versions are the requests of the protocol that coordinators serve, with the version in which their responses travel.
-// Who asked turns them into the version of its client, so this one has every field; and it stays as it is, because an
-// older node must read it. A request travels in its client's version.
+// The asking session turns them into the version of its client, so this one has every field; and it stays as it is,
+// because an older node must read it. A request travels in its client's version.
 var versions = map[kmsg.Key]int16{
 	kmsg.JoinGroup:                  9,
 	kmsg.SyncGroup:                  5,
