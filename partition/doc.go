@@ -12,17 +12,17 @@
 // What the leader has proposed and not seen applied is an overlay that it drops when it stops leading.
 //
 // A ticket stands for whoever asked; the caller knows the address behind it. A Produce with acks=all is answered when
-// the entry is applied and min.insync.replicas voters have it on their disks, or all of them where there are fewer,
-// those of the leader alone when its own disk has it. A new leader answers nothing before it has applied an entry of
-// its own epoch. What a leader that was replaced, and does not know it, could get wrong is answered after a majority
-// has confirmed that it still leads.
+// the entry is applied and min.insync.replicas voters have it on their disks, or all voters where there are fewer. A
+// Produce with acks=1 is answered when the leader's disk has it. A new leader answers nothing before it has applied an
+// entry of its own epoch. A leader may have been replaced without knowing it. So an answer that could be stale waits
+// until a majority has confirmed the leader (ReadIndex).
 //
 // Which replicas vote is part of the state too. The leader works toward what Want says: new replicas follow as
-// learners, and when they have the log one change gives them the vote and takes it from others. One that needs what is
-// not in the log any more begins with a snapshot: the state at the index before the log or, with a machine, at the one
-// that its stored rows are from, together with them. Which nodes live the caller knows, and says with SetLive. Where
-// most voters are lost for ever nothing but Recover helps, on an operator's word: one replica goes on alone with what
-// it has.
+// learners, and when they have the log one change gives them the vote and takes it from others. A replica that needs
+// entries from before the log begins with a snapshot: the state at the index before the log or, with a machine, at the
+// one that its stored rows are from, together with them. The caller says with SetLive which replicas are on live nodes.
+// Where most voters are lost for ever nothing but Recover helps, on an operator's word: one replica goes on alone with
+// what it has.
 //
 // A new question is a type with the method ask, beside its answer: OffsetForLeaderEpoch and EpochEnd (offsets.go) are
 // an example of one that needs proof of leadership. What else it takes is told by actors/messages.

@@ -10,8 +10,8 @@ import (
 	"troupe/partition/record"
 )
 
-// Step takes a message from another replica of the partition. One that no replica would send is dropped; snapshots come
-// with Install.
+// Step takes a message from another replica of the partition. A message that no replica would send is dropped;
+// snapshots come with Install.
 func (p *Partition) Step(m *pb.Message) {
 	switch {
 	case m.GetType() == pb.MsgSnap || m.GetTo() != p.o.RaftID: // that may be for an earlier replica of this node

@@ -13,10 +13,15 @@ import (
 
 // A follower is what a leader knows of another replica.
 type follower struct {
-	contact  time.Time // when the replica last said something
-	heard    bool      // the replica has said something since its node is there
-	answered bool      // the replica has said something since this one was woken
-	behind   bool      // the replica has not had all that was applied since then
+	contact time.Time // when the replica last said something
+	// heard says that the replica has sent a message since its node came up. Step sets it; SetLive clears it when the
+	// node goes or comes.
+	heard bool
+	// answered says that the replica has sent a message since the leader was woken. Step sets it; Wake clears it.
+	answered bool
+	// behind says that the replica has not caught up since its node came up, and so is not in sync. SetLive sets it
+	// when the node goes or comes; observe clears it.
+	behind   bool
 	caughtUp time.Time // when the replica last had all that was applied
 	// target is the last entry that was applied at targetSet. A replica that takes everything in time, and is always a
 	// little behind, never has all that is applied; once it has the target, it had caught up at targetSet. Then observe
@@ -80,16 +85,16 @@ func (p *Partition) liveVoters() int {
 // majority.
 func (p *Partition) takers() int { return p.countLive(p.state.configuration.Voters, p.sparing) }
 
-// isThere tells whether another replica is: it is live, and it has said something since. One that has said nothing
-// since its node is back may have lost what it had.
+// isThere tells whether another replica is: it is live, and it has said something since. A replica that has said
+// nothing since its node is back may have lost what it had.
 func (p *Partition) isThere(id uint64) bool {
 	f := p.followers[id]
 	return p.live[id] && f != nil && f.heard
 }
 
-// observe finds out which followers keep up. One that takes everything in time but is always a little behind counts
-// too: it had, a moment ago, what was applied at a moment before. One whose node is back counts from the moment when it
-// has everything again: whoever restarts nodes, one after the other, waits for that.
+// observe finds out which followers keep up. A follower that takes everything in time but is always a little behind
+// counts too: it had, a moment ago, what was applied at a moment before. A follower whose node is back counts from the
+// moment when it has everything again: whoever restarts nodes, one after the other, waits for that.
 func (p *Partition) observe(now time.Time) {
 	if !p.serving {
 		p.inSync = nil

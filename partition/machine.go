@@ -28,8 +28,8 @@ type Reply struct {
 // returned so far is applied, because they may tell of what these records say, and once it is proved that the replica
 // still leads; but for those that may leave at once.
 //
-// The asks leave like replies. One that the machine needs an answer to, whatever happens, is recorded: Restore asks
-// again.
+// The asks leave like replies. They are not stored: a machine that needs an answer after a restart, too, records that
+// it has asked, and asks again in Restore.
 type Outcome struct {
 	Records []record.KeyValue
 	Replies []Reply

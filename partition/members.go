@@ -96,7 +96,7 @@ func (p *Partition) nextChange() (change consensus.Change, transfer bool) {
 	matches := map[uint64]consensus.Index{}
 	p.replica.Progress(func(q consensus.Progress) { matches[q.ID] = q.Match })
 	return p.wish.next(&p.state.configuration, p.o.RaftID, func(id uint64) bool {
-		// One that has said nothing to this leader is not there, however short the log.
+		// A replica that has said nothing to this leader is not there, however short the log.
 		return id == p.o.RaftID || p.isThere(id) && matches[id] > 0 && matches[id]+caughtUpEntries >= p.replica.Last()
 	})
 }

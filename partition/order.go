@@ -11,7 +11,7 @@ import (
 )
 
 // Nothing of an idempotent producer is appended before what it sent earlier (KIP-98). Of a producer that the partition
-// knows, the sequence numbers tell whether something is missing (producer.check). One that it does not know may begin
+// knows, the sequence numbers tell whether something is missing (producer.check). An unknown producer may begin
 // anywhere: it was forgotten, or its topic was made anew. What such a producer had in flight behind a refused batch is
 // refused too, or it would be appended in front of that batch when it comes again.
 //

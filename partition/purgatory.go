@@ -8,8 +8,8 @@ import (
 	"troupe/partition/record"
 )
 
-// purgatory holds who waits for something to happen to the log. Who waits too long withdraws; there are no deadlines
-// here.
+// purgatory holds the requests that wait for something to happen to the log. A caller that waits too long withdraws;
+// there are no deadlines here.
 type purgatory struct {
 	appends  []held        // for their turn to be appended, in the order in which they came
 	commits  []waiting     // for the high watermark to reach an offset, in the order of the offsets

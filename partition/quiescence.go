@@ -9,7 +9,7 @@ import (
 )
 
 // A Rest is what a leader says to the other replicas when it falls asleep: they all have the log up to Last, and all of
-// that is committed. Who finds that true sleeps too.
+// that is committed. A follower that finds that true sleeps too.
 type Rest struct {
 	Leader uint64 // raft id
 	Term   consensus.Term

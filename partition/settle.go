@@ -9,10 +9,10 @@ import (
 // settling is how a leader finds out that its configuration stands for good, so that replicas that are not in it can be
 // removed with their data.
 //
-// That a change of the configuration is applied is not enough. Who has its entry and does not know that it is committed
-// goes, after a crash, by the configuration before, and needs the votes of replicas that may be gone by then. So the
-// leader appends one more entry after it. What a replica has of that on its disk comes with a commit index that covers
-// the change, and when a majority of the voters has it, whoever they elect knows.
+// That a change of the configuration is applied is not enough. A replica that has its entry and does not know that it
+// is committed goes, after a crash, by the configuration before, and needs the votes of replicas that may be gone by
+// then. So the leader appends one more entry after it. What a replica has of that on its disk comes with a commit index
+// that covers the change, and when a majority of the voters has it, whoever they elect knows.
 type settling struct {
 	mark      consensus.Index // what was applied when the entry that is on its way was proposed; 0 where none is
 	isSettled bool

@@ -27,8 +27,8 @@ func (r *Replica) hasForgotten(m *pb.Message) bool {
 // refuses tells whether a message may not reach raft, since its sender has another log than this replica.
 //
 // A candidate whose log was found to differ gets no vote. Otherwise replicas would elect leaders whom they don't
-// follow, one after the other. One that has entries of a later term than that in which it was found does get one: one
-// of the two may have taken the other's log since, with a snapshot.
+// follow, one after the other. A candidate that has entries of a later term than that in which it was found does get
+// one: one of the two may have taken the other's log since, with a snapshot.
 func (r *Replica) refuses(m *pb.Message) bool {
 	switch m.GetType() {
 	case pb.MsgVote, pb.MsgPreVote:

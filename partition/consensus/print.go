@@ -13,7 +13,7 @@ type Print uint64
 
 const (
 	// acknowledged takes the place of a print that the leader does not have: the follower has acknowledged that entry
-	// to it. One that was restarted since does not know that any more.
+	// to it. A follower that was restarted since does not know that any more.
 	acknowledged Print = 1
 	// printBytes is as much of an entry as tells it from others: a record batch has its checksum in there.
 	printBytes = 64

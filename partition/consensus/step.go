@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Step takes a message from another replica. One that is for another replica, or that no replica sends, is dropped, as
-// the network might have: what it says is not to be trusted before that.
+// Step takes a message from another replica. A message that is for another replica, or that no replica sends, is
+// dropped, as the network might have: what it says is not to be trusted before that.
 func (r *Replica) Step(m *pb.Message) {
 	news := r.news(m)
 	if len(r.early) > 0 || r.isEarly(news) { // they are stepped in the order in which they have come

@@ -22,8 +22,8 @@
 // there. They go with the others when another broker comes. A broker whose drain has left it without any replica gets
 // none any more.
 //
-// Moves are reassignments that nobody asks for: of brokers that are being drained, and of topics that grow. A broker
-// that is being drained is one with a setting.
+// Moves are reassignments that nobody asks for: of brokers that are being drained, and of topics that grow. A setting
+// of the broker says that it is being drained.
 //
 // The package imports partition and what lies below it. It knows no clock and no randomness: topic ids come from the
 // request's Nonce.

@@ -61,7 +61,8 @@ func (c *Controller) defaultFactor(set int16) int16 {
 }
 
 // areEnough tells whether there are enough brokers for so many replicas of a partition, most of them at work now.
-// One that is away counts as long as it has replicas: it is waited for, where one without any may have been replaced.
+// A broker that is away counts as long as it has replicas: it is waited for, where one without any may have been
+// replaced.
 func areEnough(i *metadata.Image, brokers []*metadata.Broker, replicas int) bool {
 	there, n := 0, 0
 	for _, b := range brokers {

@@ -26,9 +26,9 @@ type Candidate struct {
 // are the voters now. They are one, three or five, as soon as so many nodes are live, and don't become fewer because
 // nodes are down. A voter that is no candidate, because its broker is gone or has another store, is replaced by the
 // live candidate of the lowest broker id, and so is one that has been silent for silentMax. Where nobody is there to
-// take its place it stays, so that the wish is the same until somebody is. One that is being drained goes at once where
-// another takes its place, or three others are live. Else it goes with its last replica, as long as one other is live:
-// a drain that can't end would leave the metadata to one node, and the partitions to two.
+// take its place it stays, so that the wish is the same until somebody is. A voter that is being drained goes at once
+// where another takes its place, or three others are live. Else it goes with its last replica, as long as one other is
+// live: a drain that can't end would leave the metadata to one node, and the partitions to two.
 func Quorum(current []uint64, candidates []Candidate, silentMax time.Duration) (want []uint64) {
 	known, live := map[uint64]Candidate{}, 0
 	var spare []Candidate

@@ -16,7 +16,7 @@ func giveRaftID(p *metadata.Partition, free uint64) uint64 {
 }
 
 // renewed returns the topic with new raft ids for its replicas on a broker, but for those that are kept; nil where
-// nothing is to change. One that leaves does not come back. The given topic is left as it was.
+// nothing is to change. A replica that leaves does not come back. The given topic is left as it was.
 func renewed(
 	t *metadata.Topic, id kafka.BrokerID, kept map[kafka.PartitionNumber]metadata.FormerReplica, free uint64,
 ) *metadata.Topic {

@@ -13,8 +13,8 @@ func originalsOf(p *metadata.Partition) []metadata.Replica {
 		func(r metadata.Replica) bool { return slices.Contains(p.Adding, r.Broker) })
 }
 
-// reassigned returns the partition on the way to replicas on the target's brokers, the preferred leader first. Who has
-// a replica keeps its raft id, for its data is there.
+// reassigned returns the partition on the way to replicas on the target's brokers, the preferred leader first. A broker
+// that has a replica keeps its raft id, for its data is there.
 func reassigned(p metadata.Partition, target []kafka.BrokerID, free uint64) metadata.Partition {
 	originals, all := originalsOf(&p), p.All()
 	var replicas []metadata.Replica

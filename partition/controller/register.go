@@ -14,15 +14,16 @@ import (
 
 // RegisterBroker is a node's word that it is there. Its answer is *Registered. In the broker's RaftID stands what the
 // node has already, which is 1 where it founded the cluster; zero where it has no replica of the metadata partition
-// yet. Who says the same again changes nothing.
+// yet. A repeated registration changes nothing.
 //
 // A broker that comes with another store than its row has was wiped or replaced, and has no memory of what its replicas
 // voted: it gets new raft ids, for the metadata partition and, in the same outcome, for each of its replicas. One that
 // was given up with the metadata, and comes back with its folder, keeps the replicas that the folder holds. That no
 // other node has the same id now is for the caller to know.
 //
-// Who comes with the same store and an older copy of it has lost its memory as well, and so has who comes with a folder
-// that is not registered any more. It is refused with STALE_BROKER_EPOCH, and comes again as another store.
+// A broker that comes with the same store and an older copy of it has lost its memory as well, and so has a broker that
+// comes with a folder that is not registered any more. It is refused with STALE_BROKER_EPOCH, and comes again as
+// another store.
 type RegisterBroker struct {
 	Broker metadata.Broker
 	// Marks are those of the broker's data folder, oldest first; see CheckMarks. The last one is that of this

@@ -82,7 +82,7 @@ func (g *Group) deleteOffsets(q *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteRes
 		a := kmsg.OffsetDeleteResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
 			b := kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition}
-			// Who does not say what it reads may read everything.
+			// A member that does not say what it reads may read everything.
 			if g.state != empty && (subscribed[t.Topic] || !known) {
 				b.ErrorCode = kerr.GroupSubscribedToTopic.Code
 			} else {

@@ -130,7 +130,7 @@ func (g *membership) joinAgain(q *kmsg.JoinGroupRequest, r *partition.Request) e
 	}
 	m := g.members[q.MemberID]
 	leads := g.leader == m.id
-	// Who has joined, and says the same again, has not got the answer. The leader of a stable group is to assign anew.
+	// A member that repeats its join has not got the answer. The leader of a stable group is to assign anew.
 	hasJoined := g.state == completingRebalance || g.state == stable && !leads
 	if hasJoined && m.matches(q.Protocols) {
 		g.answer(r.Ticket, g.joinedResponse(m, q.Version, leads))

@@ -30,7 +30,7 @@ type Counter struct {
 	again   time.Time          // when it is asked again, because it did not
 }
 
-// A row is what a counter records. One that is Asking goes on with that after a restart.
+// A row is what a counter records. A counter that is Asking goes on with that after a restart.
 type row struct {
 	Counted
 	Asking bool

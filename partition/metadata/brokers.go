@@ -80,7 +80,7 @@ func (i *Image) Brokers() []*Broker {
 }
 
 // CutOff tells whether a broker was fenced though it has told clients where it is: the controller does not reach it, or
-// it is about to end. One that has only begun is fenced, too, but has told nobody yet.
+// it is about to end. A broker that has only begun is fenced, too, but has told nobody yet.
 func (b *Broker) CutOff() bool { return b.Fenced && b.Host != "" }
 
 // HasReplicas tells whether any partition has a replica on a broker.
@@ -126,8 +126,8 @@ func (i *Image) OnlyOn(ids []kafka.BrokerID) (out []kafka.TopicPartition) {
 }
 
 // Level is the newest form of rows and messages that every broker knows. It never falls: an older broker is not
-// registered. One that was not there when a form came into use does not count: it has to be upgraded before it comes
-// back.
+// registered. A broker that was not there when a form came into use does not count: it has to be upgraded before it
+// comes back.
 func (i *Image) Level() int32 {
 	if len(i.brokers) == 0 {
 		return 0

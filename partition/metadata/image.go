@@ -128,8 +128,8 @@ func (i *Image) NextProducerID() int64 { return i.counter(nextProducer, 0) }
 // NextRaftID is the first raft id that no replica of the metadata partition has had; 0 before the founder registers.
 func (i *Image) NextRaftID() int64 { return i.counter(nextReplica, 0) }
 
-// IsDeleted tells whether the partition that had the number is gone for ever. One that the image does not have may be
-// new; it is gone where its number had been given by then, because none is given twice.
+// IsDeleted tells whether the partition that had the number is gone for ever. A partition that the image does not have
+// may be new; it is gone where its number had been given by then, because none is given twice.
 func (i *Image) IsDeleted(number kafka.PartitionNumber) bool {
 	_, exists := i.byNumber[number]
 	return !exists && number > kafka.MetadataPartition && number < i.NextPartition()

@@ -41,8 +41,8 @@ func (b *Broker) CheckMarks(storeID string, marks []uint64) error {
 }
 
 // CheckMemory refuses a process that lacks a mark with which it has registered itself, and has none as new: it was
-// reverted together with its memory, such as a virtual machine to a snapshot of both. One that was registered since,
-// by a majority that was reverted with it, is an older copy like others (CheckMarks).
+// reverted together with its memory, such as a virtual machine to a snapshot of both. A process that was registered
+// since, by a majority that was reverted with it, is an older copy like others (CheckMarks).
 func (b *Broker) CheckMemory(storeID string, incarnation uint64, marks []uint64) error {
 	err := b.CheckMarks(storeID, marks)
 	if err == nil || b.Incarnation != incarnation || marks[len(marks)-1]>>32 >= b.Mark>>32 {
