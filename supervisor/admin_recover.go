@@ -38,7 +38,7 @@ func serveRecovery(
 		answer(w, append([]*cluster.LostPartition{}, all...), err)
 	})
 	mux.HandleFunc("POST /partitions/recover", func(w http.ResponseWriter, q *http.Request) {
-		// Who asked may be gone before it is done, and it is done all the same.
+		// The caller may be gone before it is done, and it is done all the same.
 		done, err := giveUp(context.WithoutCancel(q.Context()), q.URL.Query()["partition"],
 			q.URL.Query().Get("all") == "true")
 		answer(w, done, err)

@@ -161,8 +161,8 @@ func addressOf(host string, port int32) string {
 	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
 
-// askEach asks the nodes that the first of them names, and those that these name, each once. One that no other reaches
-// is left alone, since it may be dead and cost the wait for it, unless nobody else knows a controller.
+// askEach asks the nodes that the first of them names, and those that these name, each once. A node that no other
+// reaches is left alone, since it may be dead and cost the wait for it, unless nobody else knows a controller.
 func askEach(
 	first *kmsg.DescribeClusterResponse, ask func(*kmsg.DescribeClusterResponseBroker) (*nodeAnswer, error),
 ) (answers []*nodeAnswer) {

@@ -48,8 +48,8 @@ func newLookout(c *console) *lookout {
 	return &lookout{c: c, silent: map[int32]bool{}, at: map[int32]string{}, looking: map[string]bool{}}
 }
 
-// OnBrokerConnect is called for each connection, also for one that did not come about. One that did is no answer: the
-// system takes it for a process that is frozen, too.
+// OnBrokerConnect is called for each connection, also for one that did not come about. An open connection is no answer:
+// the system takes it for a process that is frozen, too.
 func (l *lookout) OnBrokerConnect(m kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -92,8 +92,8 @@ func (l *lookout) note(m kgo.BrokerMetadata, err error) {
 }
 
 // OnBrokerDisconnect is called when a connection ends. A client that has nothing to ask does not look whether its
-// broker is still there, or there again. One that has loses connection after connection with a broker that takes them
-// and does not answer: however many end, there is one look at a time.
+// broker is still there, or there again. A client with requests loses connection after connection with a broker that
+// takes them and does not answer: however many end, there is one look at a time.
 func (l *lookout) OnBrokerDisconnect(m kgo.BrokerMetadata, _ net.Conn) {
 	if m.NodeID < 0 { // a seed, whose broker has an id as well
 		return

@@ -12,7 +12,7 @@ type spread struct {
 	partitions []*placement
 }
 
-// A spreadNode is a node. One that is not there neither gives nor takes: it keeps what it has until it is back.
+// A spreadNode is a node. A node that is not there neither gives nor takes: it keeps what it has until it is back.
 type spreadNode struct {
 	id           int32
 	rack         string

@@ -15,7 +15,7 @@ import (
 const helpColumns = 80
 
 // explain gives a command, and all below it, what they have in common: a help that fits, and arguments that are checked
-// by the usage. One that has others below it shows them.
+// by the usage. A command that has others below it shows them.
 func explain(cmd *cobra.Command) {
 	cmd.Long, cmd.Args = wrap(cmd.Long, helpColumns), checkArgs
 	if cmd.HasSubCommands() {

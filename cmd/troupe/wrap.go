@@ -44,7 +44,7 @@ func wrap(text string, columns int) string {
 	return strings.Join(out, "\n")
 }
 
-// fill sets words into lines. One that is longer than a line has its own.
+// fill sets words into lines. A word that is longer than a line has its own.
 func fill(words []string, columns int) []string {
 	lines := []string{""}
 	for _, word := range words {
