@@ -9,6 +9,7 @@ import (
 	"os"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -39,6 +40,7 @@ type conn struct {
 
 	inFrame bool          // the reader has begun with a request
 	fresh   int           // bytes of it that have come since slow
+	queued  atomic.Bool   // the reader waits for finishing credits
 	written chan struct{} // closed when the writer has ended
 	ended   chan struct{} // closed when closing is set
 
@@ -335,7 +337,8 @@ func (c *conn) borrow(n, length int) bool {
 		}
 		c.progress(c.l.now())
 	case !c.l.reading.TryTake(n):
-		// This wait counts as a stall. Otherwise clients that send no more would be found one after the other.
+		c.queued.Store(true)
+		defer c.queued.Store(false)
 		held, n = &c.finishing, length-c.reading
 		if !c.l.finishing.Await(n, c.ended) {
 			return false

@@ -251,7 +251,12 @@ func TestUnfinishedAreCutAtOnce(t *testing.T) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.conns = map[*conn]struct{}{conns[0]: {}, conns[1]: {}}
-	l.cutStalled(l.now().Add(2 * stalledAfter))
+	later := l.now().Add(2 * stalledAfter)
+	conns[0].progress(later)
+	if l.cutStalled(later); conns[0].closing || conns[1].closing {
+		t.Error("a connection is cut, though the request that it waits for makes progress")
+	}
+	l.cutStalled(later.Add(2 * stalledAfter))
 	clear(l.conns)
 	if !conns[0].closing || !conns[1].closing || !<-over {
 		t.Error("a connection that holds half a request is left")

@@ -29,8 +29,8 @@
 //
 // While the credits for reading or for answers are used up, the listener cuts every connection that holds some of them
 // and has stalled (Listener.cutStalled): its client sends the request, or reads the answers, at a trickle or not at
-// all, or its request has waited as long for finishing credits. A connection that holds next to nothing of the answers'
-// memory is left alone.
+// all. With a stalled request go those that have waited as long for finishing credits. A connection that holds next to
+// nothing of the answers' memory is left alone.
 //
 // A frame that can't be understood ends the connection with one line in the log that says why, and so does a client
 // that shuts down its side: what came before is answered first. A panic while a request is served, or read, ends that

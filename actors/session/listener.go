@@ -111,7 +111,7 @@ func (l *Listener) relieve() {
 // cutStalled cuts all that hold what others wait for. Whoever has less than half an equal share of what answers take is
 // left alone: that can't be why there is no memory, and may wait for an answer that waits for other clients.
 func (l *Listener) cutStalled(now time.Time) {
-	noReading, noAnswers := l.isShortToRead(), l.answers().IsShort()
+	noReading, noAnswers := l.isShortToRead() && l.hasStalledClient(now), l.answers().IsShort()
 	share := l.answers().Used() / int64(max(1, len(l.conns)))
 	for c := range l.conns {
 		reading, unsent := c.stalled(now, stalledAfter)
@@ -125,6 +125,19 @@ func (l *Listener) cutStalled(now time.Time) {
 			c.cut(fmt.Sprintf(words, unsent))
 		}
 	}
+}
+
+// hasStalledClient tells whether a request makes no progress because its client sends too little. Requests that wait
+// for finishing credits are cut only together with such a one. Nothing tells whether their own clients would send, and
+// to find out one after the other would take stalledAfter for each.
+func (l *Listener) hasStalledClient(now time.Time) bool {
+	for c := range l.conns {
+		isQueued := c.queued.Load() // first: a reader notes its progress before it clears this
+		if reading, _ := c.stalled(now, stalledAfter); reading > 0 && !isQueued {
+			return true
+		}
+	}
+	return false
 }
 
 // sessions is the parent of all sessions.
