@@ -287,3 +287,17 @@ func TestFieldsOfMoreThanFiveBytes(t *testing.T) {
 		})
 	}
 }
+
+// A batch costs its request what it unpacks to, once. A malformed one costs what a codec may have unpacked ahead.
+func TestUnpackedBytesAreCounted(t *testing.T) {
+	const size = largeBytes + 1<<20
+	large := build(t, Builder{Codec: Zstd}, Record{Timestamp: now, Value: make([]byte, size)})
+	for want, b := range map[int]Batch{size: large, 4 << 20: repack(large, LZ4, []byte("no frame"))} {
+		limits := wide(64 << 20)
+		limits.UnpackedBytesLeft = new(100 << 20)
+		_, err := Validate(b, limits, now)
+		if cost := 100<<20 - *limits.UnpackedBytesLeft; cost>>10 != want>>10 {
+			t.Errorf("%s (%v) costs %d bytes, want %d", b.Codec(), err, cost, want)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package record
 import (
 	"math"
 
+	"github.com/pierrec/lz4/v4"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"troupe/partition/kafka"
@@ -124,14 +125,18 @@ func checkRecords(b Batch, limits Limits, now int64) error {
 	if isCounted && *left <= 0 {
 		return kafka.Errorf(kerr.MessageTooLarge, "the request's batches unpack to too much; send fewer at once")
 	}
-	var newest int64
+	var newest, unpacked int64
 	err := b.unpack(limits.UnpackedBytesMax, func(f *fieldReader) (err error) {
 		newest, err = checkBody(f, b, limits, now)
-		if isCounted {
-			*left -= f.more.bytes
-		}
+		unpacked = f.past + int64(len(f.b))
 		return err
 	})
+	if isCounted {
+		*left -= int(unpacked)
+		if err != nil && b.Codec() == LZ4 { // it has unpacked a whole block before the first record is read
+			*left -= int(lz4.Block4Mb)
+		}
+	}
 	if err != nil {
 		return err
 	}
