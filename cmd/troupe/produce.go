@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // lineBytesMax is how long a line of input may be.
@@ -66,8 +67,13 @@ a second one ends the command at once.`,
 		defer stop()
 		if terminalOf(c.in) != nil {
 			c.hint("each line is a record; Ctrl+D ends")
-			// An idle client does not notice that its broker ends. The lookout tells what comes of this.
-			go lookOften(ctx, func(time.Time) { _ = client.Ping(ctx) })
+			client.ForceMetadataRefresh()
+			// An idle client does not notice that a broker ends. The lookout tells what comes of this.
+			go lookOften(ctx, func(time.Time) {
+				for _, node := range client.DiscoveredBrokers() {
+					_, _ = node.Request(ctx, kmsg.NewPtrApiVersionsRequest())
+				}
+			})
 		}
 		p := &producing{b: b, client: client, patience: min(timeout, flushWithin), offsets: acks != "0"}
 		return failed(p.run(ctx, func(line string) (*kgo.Record, error) {

@@ -69,7 +69,9 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 	above := strings.TrimPrefix(cmd.CommandPath()+" ", "troupe ")
 	likely := likelyCommands(cmd, args[0])
 	if len(likely) == 0 { // such as rpk's 'topic consume'
-		likely = cmd.Root().SuggestionsFor(args[0])
+		for _, name := range cmd.Root().SuggestionsFor(args[0]) {
+			likely = append(likely, "'troupe "+name+"'")
+		}
 	}
 	if len(likely) == 0 {
 		return fmt.Errorf("there is no command %s%s", above, args[0])
