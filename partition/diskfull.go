@@ -20,6 +20,9 @@ import (
 // Where no majority has room nothing is appended at all, so that what is in flight then is the last: a follower takes
 // that in spite of its full disk. Behind it in the log come the commands that make room. A follower that lacks more
 // than that makes room by itself, as far as retention lets it (Retain).
+//
+// To refuse and hand over is not enough. A follower that goes on taking records uses up the reserve, and its node ends:
+// on a disk of 256 MiB after 263 MB of records. One that leaves them out was still there after 400 MB.
 
 // SetFull says which replicas stand on nodes whose disks are full, this one among them, whenever that changes.
 func (p *Partition) SetFull(raftIDs []uint64) {
