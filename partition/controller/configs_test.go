@@ -76,8 +76,8 @@ func TestAlterConfigs(t *testing.T) {
 		},
 	}
 	l.ask(whole)
-	if got, want := l.c.image.Config(metadata.Resource{metadata.TopicResource,
-		"a"}), map[string]string{"retention.ms": "9"}; !reflect.DeepEqual(got, want) {
+	got := l.c.image.Config(metadata.Resource{Kind: metadata.TopicResource, Name: "a"})
+	if want := map[string]string{"retention.ms": "9"}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
