@@ -186,7 +186,7 @@ type partitionState struct {
 
 func stateOf(r *Request, t *metadata.Topic, index int32) partitionState {
 	p := &t.Partitions[index]
-	l, ok := r.view.Named(p.Number, r.env.System.Now())
+	l, ok := r.view.AdvertisedLeader(p.Number, r.env.System.Now())
 	s := partitionState{leader: l}
 	if !ok {
 		s.leader.Broker, s.leader.Epoch, s.code = kafka.NoBroker, kafka.NoEpoch, kerr.LeaderNotAvailable.Code

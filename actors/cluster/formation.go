@@ -21,10 +21,10 @@ type verdict struct {
 	seeds []string // that have not answered, each with the reason
 }
 
-// judge decides whether a node with an empty folder founds a cluster, joins one, or waits. A cluster is founded only if
+// foundOrJoin decides whether an empty node founds a cluster, joins one, or waits. A cluster is founded only if
 // every seed has answered that its folder is empty too, by the node with the lowest id among them: a seed that does not
 // answer may be one that knows of a cluster.
-func judge(self link.Hello, seeds []string, met map[string]*link.Met) verdict {
+func foundOrJoin(self link.Hello, seeds []string, met map[string]*link.Met) verdict {
 	clusters := map[string]string{} // by id: who says so
 	nodes := map[kafka.BrokerID]link.Hello{}
 	var v verdict

@@ -76,7 +76,7 @@ func TestFormation(t *testing.T) {
 			"b: upgrade node 7 first",
 		},
 	} {
-		v := judge(link.Hello{Node: c.self, Store: fmt.Sprintf("s%d", c.self)}, []string{"a", "b", "c"}, c.met)
+		v := foundOrJoin(link.Hello{Node: c.self, Store: fmt.Sprintf("s%d", c.self)}, []string{"a", "b", "c"}, c.met)
 		got := ""
 		switch {
 		case v.err != nil:

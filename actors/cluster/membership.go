@@ -250,7 +250,7 @@ func (p *membership) meet(m *link.Met) {
 	if p.joining {
 		return
 	}
-	v := judge(link.Hello{Node: p.identity.NodeID, Store: p.identity.StoreID}, p.seeds, p.met)
+	v := foundOrJoin(link.Hello{Node: p.identity.NodeID, Store: p.identity.StoreID}, p.seeds, p.met)
 	switch {
 	case v.err != nil:
 		p.endNode(v.err)

@@ -200,7 +200,7 @@ func (c *coordinator) Receive(ctx actor.Context) {
 		c.metadataChanged(m)
 	case *sweep:
 		if m.round == c.round && c.begun {
-			c.sweep(m.keys)
+			c.wakeDueKeys(m.keys)
 		}
 	case *collect:
 		if g := c.gathers[m.slot]; g != nil {
@@ -250,7 +250,7 @@ func (c *coordinator) maybeBegin() {
 	c.begun = true
 	if c.o.SweepEvery > 0 {
 		c.round = c.nextSlot()
-		c.sweep(nil)
+		c.wakeDueKeys(nil)
 	}
 }
 

@@ -140,7 +140,7 @@ func TestManyKeys(t *testing.T) {
 	ask("a", "count")
 	ask("fails", "panic")
 	ask("b", "write one")
-	for i := range 2 * glancesPerTurn {
+	for i := range 2 * keysPerTurn {
 		ask(fmt.Sprint("nobody-", i), "count")
 	}
 	b.system.Root().Send(b.coordinator, m)
@@ -155,7 +155,7 @@ func TestManyKeys(t *testing.T) {
 	if len(got) != len(m.Keys) {
 		t.Fatalf("%d answers, want %d", len(got), len(m.Keys))
 	}
-	last := fmt.Sprintf("nobody-%d:0", 2*glancesPerTurn-1)
+	last := fmt.Sprintf("nobody-%d:0", 2*keysPerTurn-1)
 	if got[0].Response != "a:1" || !errors.Is(got[1].Err, kerr.NotCoordinator) || got[2].Response != "write" ||
 		got[len(got)-1].Response != last {
 		t.Errorf("the answers are %+v, and at last %+v", got[:3], got[len(got)-1])
@@ -169,7 +169,7 @@ func TestManyKeys(t *testing.T) {
 // while; to ask all of them makes none.
 func TestKeysWithoutActors(t *testing.T) {
 	rows := []string{"b-live/live", "c-old/new", "c-old/old"}
-	for i := range 3 * glancesPerTurn {
+	for i := range 3 * keysPerTurn {
 		rows = append(rows, fmt.Sprintf("d%d/row", i))
 	}
 	b := newBench(t, func(o *Options) { o.SweepEvery = 10 * time.Minute }, rows...)
@@ -182,7 +182,7 @@ func TestKeysWithoutActors(t *testing.T) {
 	want("b-live", "c-old")
 	all := b.askAll("count")
 	b.pass(time.Second)
-	if r := b.replies[all]; r == nil || len(r.Value.([]any)) != 2+3*glancesPerTurn || r.Value.([]any)[1] != "c-old:1" {
+	if r := b.replies[all]; r == nil || len(r.Value.([]any)) != 2+3*keysPerTurn || r.Value.([]any)[1] != "c-old:1" {
 		t.Fatalf("%d keys answered, the second %v", len(r.Value.([]any)), r.Value.([]any)[1])
 	}
 	want("b-live", "c-old")
@@ -190,15 +190,15 @@ func TestKeysWithoutActors(t *testing.T) {
 	want("b-live")
 	made := b.made
 	b.pass(10 * time.Minute)
-	if n := b.made - made; n != 1+3*glancesPerTurn {
-		t.Errorf("%d machines looked at the time, want %d", n, 1+3*glancesPerTurn)
+	if n := b.made - made; n != 1+3*keysPerTurn {
+		t.Errorf("%d machines looked at the time, want %d", n, 1+3*keysPerTurn)
 	}
 	b.lead(false)
 	b.lead(true)
 	b.pass(time.Second)
 	made = b.made
 	b.pass(25 * time.Minute)
-	if n := b.made - made; n != 2*(1+3*glancesPerTurn) {
+	if n := b.made - made; n != 2*(1+3*keysPerTurn) {
 		t.Errorf("%d machines looked at the time, want two rounds", n)
 	}
 }

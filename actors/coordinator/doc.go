@@ -26,7 +26,7 @@
 // A machine can ask others, partitions and machines of other keys. Such a question waits like an answer: it leaves when
 // what the machine had recorded is applied.
 //
-// A machine that has an actor hears of each change of the metadata. The coordinator sweeps the other keys (glance.go)
+// A machine that has an actor hears of each change of the metadata. The coordinator sweeps the others (idle_keys.go)
 // when it begins to serve, when partitions were deleted, and every Kind.SweepEvery: it restores each machine from its
 // rows, and gives it an actor if it has something to do. That is how an idle group forgets offsets.
 //

@@ -20,7 +20,7 @@ type collect struct{ slot uint64 }
 
 // coordinateMany asks keys that need not exist. Each has an answer of its own.
 func (c *coordinator) coordinateMany(m *messages.CoordinateMany) {
-	c.gather(&gather{CoordinateMany: *m, value: func(out []partition.Reply) any { return out }})
+	c.askKeys(&gather{CoordinateMany: *m, value: func(out []partition.Reply) any { return out }})
 }
 
 // coordinateAll asks all keys. Where one has only an error, the others answer.
@@ -29,7 +29,7 @@ func (c *coordinator) coordinateAll(m *messages.CoordinateAll) {
 	for _, o := range c.sorted() {
 		asked.Keys, asked.Bodies = append(asked.Keys, o.key), append(asked.Bodies, m.Body)
 	}
-	c.gather(&gather{CoordinateMany: asked, value: func(out []partition.Reply) any {
+	c.askKeys(&gather{CoordinateMany: asked, value: func(out []partition.Reply) any {
 		values := make([]any, 0, len(out))
 		for _, r := range out {
 			if r.Response != nil {
@@ -40,7 +40,7 @@ func (c *coordinator) coordinateAll(m *messages.CoordinateAll) {
 	}})
 }
 
-func (c *coordinator) gather(g *gather) {
+func (c *coordinator) askKeys(g *gather) {
 	if err := c.refusal(); err != nil {
 		c.answer(answer{to: g.Reply, err: err})
 		return
@@ -55,7 +55,7 @@ func (c *coordinator) gather(g *gather) {
 func (c *coordinator) collect(g *gather) {
 	m := g.Each
 	for n := 0; g.next < len(g.Keys); g.next++ {
-		if n == glancesPerTurn {
+		if n == keysPerTurn {
 			c.send(c.self, &collect{g.slot})
 			return
 		}

@@ -187,7 +187,7 @@ func (l *Links) admit(mine Hello, theirs greeting) error {
 	case theirs.Wants != 0 && theirs.Wants != mine.Node:
 		return refuseForNow("at %s there is node %d, not node %d", mine.Address, mine.Node, theirs.Wants)
 	}
-	if err := judge(mine, theirs.Hello, !isLane); err != nil {
+	if err := checkHellos(mine, theirs.Hello, !isLane); err != nil {
 		return err
 	}
 	if l.o.Admit == nil || theirs.Cluster == "" || theirs.Cluster != mine.Cluster || theirs.Node == mine.Node {

@@ -82,7 +82,7 @@ func (l *Links) greet(ctx context.Context, socket net.Conn, address string, mine
 	case mine.Wants != 0 && mine.Wants != answer.Node:
 		err = refuseForNow("at %s there is node %d, not node %d", address, answer.Node, mine.Wants)
 	default:
-		err = judge(mine.Hello, answer.Hello, mine.For == forProbe)
+		err = checkHellos(mine.Hello, answer.Hello, mine.For == forProbe)
 	}
 	return socket, answer.Hello, err
 }

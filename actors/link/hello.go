@@ -131,9 +131,9 @@ func laneFor(name string) (actors.Lane, bool) {
 	return 0, false
 }
 
-// judge tells whether two nodes may be linked, or, for a probe, whether they could be. Its words are understood on both
+// checkHellos tells whether two nodes may be linked or, for a probe, could be. Its words are understood on both
 // sides.
-func judge(mine, theirs Hello, probe bool) error {
+func checkHellos(mine, theirs Hello, probe bool) error {
 	switch {
 	case theirs.Node < 1:
 		return refuse("the ids of nodes begin with 1, and this one greets with %d", theirs.Node)

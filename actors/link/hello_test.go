@@ -72,13 +72,13 @@ func TestWhoFits(t *testing.T) {
 		theirs := Hello{Cluster: "c", Node: 2, Incarnation: 11, Address: "there:1", Level: 4, LeastLevel: 3}
 		c.theirs(&theirs)
 		for probe, words := range map[bool]string{false: c.link, true: c.probe} {
-			err := judge(mine, theirs, probe)
+			err := checkHellos(mine, theirs, probe)
 			if (err == nil) != (words == "") || err != nil && !strings.Contains(err.Error(), words) {
 				t.Errorf("%s, probe %v: %v, not %q", c.name, probe, err, words)
 			}
 		}
 	}
-	if err := judge(Hello{Node: 1}, Hello{Node: 2, Cluster: "c"}, false); err == nil {
+	if err := checkHellos(Hello{Node: 1}, Hello{Node: 2, Cluster: "c"}, false); err == nil {
 		t.Error("a node without a cluster is linked")
 	}
 }

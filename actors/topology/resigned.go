@@ -14,10 +14,10 @@ type resigned struct {
 	at     time.Time
 }
 
-// Named returns the leader that clients are told of: the current leader or, while there is none, the leader of a moment
-// ago. A partition whose leader hands over has none for a moment, and there are clients that give up where they are
-// told so. A client that comes to the last leader meanwhile is told to ask again.
-func (v *View) Named(number kafka.PartitionNumber, now time.Time) (l messages.Leader, ok bool) {
+// AdvertisedLeader returns the leader that clients are told of. A partition whose leader hands over has none for a
+// moment, and some clients give up where they are told so. So it is the last leader meanwhile, which tells them to ask
+// again.
+func (v *View) AdvertisedLeader(number kafka.PartitionNumber, now time.Time) (l messages.Leader, ok bool) {
 	if l, ok = v.leaders.of(number); ok {
 		return l, true
 	}

@@ -66,7 +66,7 @@ func TestLastLeaderIsNamedForAMoment(t *testing.T) {
 		if got := leaderString(v.LeaderOf(number)); got != step.leads {
 			t.Errorf("%s: %q leads, want %q", step.what, got, step.leads)
 		}
-		l, ok := v.Named(number, now)
+		l, ok := v.AdvertisedLeader(number, now)
 		if got := leaderString(l, ok); got != step.name {
 			t.Errorf("%s: %q is named, want %q", step.what, got, step.name)
 		}

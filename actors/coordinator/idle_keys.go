@@ -5,8 +5,8 @@ import (
 	"troupe/partition"
 )
 
-// glancesPerTurn is how many keys are looked at before whoever else waits for the coordinator has a turn.
-const glancesPerTurn = 100
+// keysPerTurn is how many keys are looked at before whoever else waits for the coordinator has a turn.
+const keysPerTurn = 100
 
 // answerFromRows asks a machine that is made for this one question from the rows of a key without an actor. It is not
 // ok where more than an answer comes of it: records, questions, something to wait for, or a panic. Then nothing has
@@ -47,9 +47,9 @@ type sweep struct {
 	keys  []string
 }
 
-// sweep looks at keys without an actor, all where none are named, and gives one to those that have something to do.
+// wakeDueKeys sweeps keys without an actor, all where none are named, and gives one to those that have something to do.
 // Other actors know their time by themselves.
-func (c *coordinator) sweep(keys []string) {
+func (c *coordinator) wakeDueKeys(keys []string) {
 	if keys == nil {
 		c.sweeping, c.deleted = true, c.o.Router.View().Image.DeletedPartitions()
 		for _, o := range c.sorted() {
@@ -57,7 +57,7 @@ func (c *coordinator) sweep(keys []string) {
 		}
 	}
 	for n, key := range keys {
-		if n == glancesPerTurn {
+		if n == keysPerTurn {
 			c.send(c.self, &sweep{c.round, keys[n:]})
 			return
 		}
@@ -74,7 +74,7 @@ func (c *coordinator) sweep(keys []string) {
 func (c *coordinator) sweepForDeleted() {
 	if c.o.SweepEvery > 0 && !c.sweeping && c.deleted != c.o.Router.View().Image.DeletedPartitions() {
 		c.round = c.nextSlot()
-		c.sweep(nil)
+		c.wakeDueKeys(nil)
 	}
 }
 
