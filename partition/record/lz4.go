@@ -29,6 +29,9 @@ func (u *lz4Unpacker) close() {
 	u.Reset(&u.packed) // gives its block back
 }
 
+// lz4RatioMax is what LZ4 can do: each further byte of a match's length stands for 255.
+const lz4RatioMax = 255
+
 var lz4Magic = []byte{0x04, 0x22, 0x4d, 0x18}
 
 // The flags of an LZ4 frame's descriptor.

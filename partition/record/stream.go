@@ -6,6 +6,7 @@ import (
 	"io"
 	"runtime"
 	"sync"
+	"weak"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -117,10 +118,17 @@ var (
 		LZ4:    {New: func() any { return new(lz4Unpacker) }},
 		Zstd:   {New: func() any { return &zstdUnpacker{windowMax: zstdWindowKept} }},
 	}
-	// What is unpacked alone takes much. One for each batch would be garbage faster than it is collected.
-	largeSnappy = sync.Pool{New: func() any { return new(snappyUnpacker) }}
-	wideZstd    = sync.Pool{New: func() any { return &zstdUnpacker{windowMax: zstdWindowMax} }}
 )
+
+// largeUnpackers hold a large block and a wide window. New ones for each batch would be garbage faster than it is
+// collected, and a sync.Pool would keep some for each processor.
+type largeUnpackers struct {
+	snappy snappyUnpacker
+	zstd   zstdUnpacker
+}
+
+// lastLarge is guarded by alone. A collection frees them unless they are in use.
+var lastLarge weak.Pointer[largeUnpackers]
 
 // unpack calls walk with the body of a batch, which may unpack to maxBytes where it is compressed. Where walk fails it
 // may be called again, with the body from its beginning.
@@ -144,26 +152,34 @@ func (b Batch) unpack(maxBytes int, walk func(*fieldReader) error) error {
 	}
 	alone.Lock()
 	defer alone.Unlock()
-	kept := &unpackers[codec]
+	u := lastLarge.Value()
+	if u == nil {
+		u = &largeUnpackers{zstd: zstdUnpacker{windowMax: zstdWindowMax}}
+		lastLarge = weak.Make(u)
+	}
 	switch {
 	case isWide: // it may refer back further than the others keep
-		kept = &wideZstd
+		return unpackWith(&u.zstd, codec, packed, maxBytes, walk)
 	case codec == Snappy:
-		kept = &largeSnappy
+		return unpackWith(&u.snappy, codec, packed, maxBytes, walk)
 	}
-	return unpackWith(kept, codec, packed, maxBytes, walk)
+	return unpackKept(codec, packed, maxBytes, walk)
 }
 
 func unpackInTurn(codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
 	among.take()
 	defer among.give()
-	return unpackWith(&unpackers[codec], codec, packed, maxBytes, walk)
+	return unpackKept(codec, packed, maxBytes, walk)
 }
 
-// unpackWith unpacks with what was kept of an earlier body.
-func unpackWith(kept *sync.Pool, codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
-	u := kept.Get().(unpacker)
-	defer kept.Put(u)
+// unpackKept unpacks with what was kept of an earlier body.
+func unpackKept(codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
+	u := unpackers[codec].Get().(unpacker)
+	defer unpackers[codec].Put(u)
+	return unpackWith(u, codec, packed, maxBytes, walk)
+}
+
+func unpackWith(u unpacker, codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
 	s := streams.Get().(*stream)
 	defer streams.Put(s)
 	*s = stream{codec: codec, from: u, window: s.window, maxBytes: maxBytes}

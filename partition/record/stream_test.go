@@ -196,7 +196,7 @@ func TestZstdWindows(t *testing.T) {
 				t.Fatalf("the frame asks for %d bytes", zstdWindow(packed.Bytes()))
 			}
 			b := repack(plain, Zstd, packed.Bytes())
-			narrow := unpackWith(&unpackers[Zstd], Zstd, packed.Bytes(), 64<<20,
+			narrow := unpackWith(&zstdUnpacker{windowMax: zstdWindowKept}, Zstd, packed.Bytes(), 64<<20,
 				func(f *fieldReader) error {
 					_, err := checkBody(f, b, roomy, now)
 					return err
@@ -292,7 +292,10 @@ func TestFieldsOfMoreThanFiveBytes(t *testing.T) {
 func TestUnpackedBytesAreCounted(t *testing.T) {
 	const size = largeBytes + 1<<20
 	large := build(t, Builder{Codec: Zstd}, Record{Timestamp: now, Value: make([]byte, size)})
-	for want, b := range map[int]Batch{size: large, 4 << 20: repack(large, LZ4, []byte("no frame"))} {
+	for want, b := range map[int]Batch{
+		size: large, 4 << 20: repack(large, LZ4, make([]byte, 20_000)),
+		lz4RatioMax * HeaderSize: repack(bytes.Clone(large), LZ4, nil),
+	} {
 		limits := wide(64 << 20)
 		limits.UnpackedBytesLeft = new(100 << 20)
 		_, err := Validate(b, limits, now)

@@ -134,7 +134,7 @@ func checkRecords(b Batch, limits Limits, now int64) error {
 	if isCounted {
 		*left -= int(unpacked)
 		if err != nil && b.Codec() == LZ4 { // it has unpacked a whole block before the first record is read
-			*left -= int(lz4.Block4Mb)
+			*left -= min(int(lz4.Block4Mb), lz4RatioMax*len(b))
 		}
 	}
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 const (
 	// zstdWindowMax is the largest window that is read, as in Kafka (window log 27): levels from 20 on have it.
 	zstdWindowMax = 128 << 20
-	// zstdWindowKept is the largest for which a decoder is kept: that of levels up to 19.
+	// zstdWindowKept is the largest that is unpacked among others: that of levels up to 19.
 	zstdWindowKept = 8 << 20
 
 	zstdMagicSize     = 4
