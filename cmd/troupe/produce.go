@@ -71,7 +71,9 @@ a second one ends the command at once.`,
 			// An idle client does not notice that a broker ends. The lookout tells what comes of this.
 			go lookOften(ctx, func(time.Time) {
 				for _, node := range client.DiscoveredBrokers() {
-					_, _ = node.Request(ctx, kmsg.NewPtrApiVersionsRequest())
+					asking, cancel := context.WithTimeout(ctx, reachWithin)
+					_, _ = node.Request(asking, kmsg.NewPtrApiVersionsRequest())
+					cancel()
 				}
 			})
 		}
