@@ -402,7 +402,7 @@ func TestHalfRequests(t *testing.T) {
 	healthy := connect(t, n)
 	for range 200 {
 		c := connect(t, n)
-		if _, err := c.Write(append(header(100_000, 0, 9), make([]byte, 60_000)...)); err != nil {
+		if _, err := c.Write(append(header(100_000, 0, 9), make([]byte, 70_000)...)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := healthy.Write(apiVersions(1)); err != nil {

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"net/http"
 
-	"troupe/actors/cluster"
-
 	"github.com/go-kit/log"
 	"github.com/go-kit/log/level"
+
+	"troupe/actors/cluster"
 )
 
 // serveRecovery adds what is for partitions that have lost their majority:

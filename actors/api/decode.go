@@ -29,7 +29,7 @@ func (e *Env) NewDecoder() *Decoder { return &Decoder{env: e} }
 
 // A compressed batch may unpack to unpackedBytesMax, and on topics that take larger batches to so many times
 // max.message.bytes. Kafka has no bound, so that a request of a megabyte may cost a gigabyte's work. All batches of
-// a request may unpack to requestUnpackedBytes, and so many times its size more: it holds credits meanwhile.
+// a request may unpack to requestUnpackedBytes, and unpackedTimesMax times its size more: it holds credits.
 const (
 	requestUnpackedBytes = 256 << 20
 	unpackedBytesMax     = 64 << 20

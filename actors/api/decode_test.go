@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/partition/record"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/partition/record"
 )
 
 // What ApiVersions answers is the table, and each row can be parsed and answered in each of its versions.

@@ -27,7 +27,7 @@
 // read it takes no credits. While there are none for requests, each connection may still have one small request served,
 // and further ones while it holds less than 64 KiB.
 //
-// While the credits for reading or for answers are used up, the listener cuts every connection that holds some of them
+// While the reading, finishing or answer credits are out, the listener cuts every connection that holds some of them
 // and has stalled (Listener.cutStalled): its client sends the request, or reads the answers, at a trickle or not at
 // all. With a stalled request go those that have waited as long for finishing credits. A connection that holds next to
 // nothing of the answers' memory is left alone.

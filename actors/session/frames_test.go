@@ -109,7 +109,7 @@ func FuzzFrames(f *testing.F) {
 			at += 4
 			borrowed := 0
 			frame, err := readFrame(in, length, proven, func(n int) bool { borrowed += n; return true })
-			if most := max(buffered, 4*(len(sent)-at), proven) * 4; borrowed > max(most, length) {
+			if most := max(buffered, 4*(len(sent)-at), proven) * 4; borrowed > min(most, length) {
 				t.Errorf("%d bytes were taken for a frame of which at most %d came", borrowed, len(sent)-at)
 			}
 			if err != nil {
