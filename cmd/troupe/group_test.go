@@ -70,6 +70,10 @@ func TestGroupsWithoutLeader(t *testing.T) {
 		}
 	}
 	c.servers[1].kill()
+	eventually(t, "node 1 misses node 2", func() bool {
+		a, err := askAt(t.Context(), c.kafka[0])
+		return err == nil && len(a.named) == 1
+	})
 	for _, args := range []string{
 		"group list", "group describe nope", "group reset-offsets nope --topic orders --to-latest",
 	} {
