@@ -38,7 +38,8 @@ type LostPartition struct {
 	LogEnd        int64 `json:"log_end"`
 	// Empty says that this node has nothing of the partition: it would begin anew, without records.
 	Empty bool `json:"empty,omitempty"`
-	// GivenUp says that an operator had another replica go on without this node's. That one may have newer records.
+	// GivenUp says that another replica went on without this node's, by a recovery or a reassignment. That one may have
+	// newer records.
 	GivenUp bool          `json:"given_up,omitempty"`
 	Gone    []GoneReplica `json:"gone"`
 	// AheadOn is another node, on which it is to be recovered: its replica has more of the log or, of the metadata, as
@@ -53,6 +54,8 @@ type LostPartition struct {
 	term   consensus.Term
 	there  []partition.Survey // the other replicas that answer
 	gone   []uint64
+	// earlier says that the log is that of a replica which was moved away before the node was given Replica.
+	earlier bool
 }
 
 // A GoneReplica does not answer. Recovering the partition gives it up.
@@ -86,7 +89,8 @@ type (
 	}
 )
 
-// replicas are those that run as the metadata has them, and those that can't begin yet.
+// replicas are those of the partitions that the metadata has on this node, whether they run or can't begin yet. In the
+// place of one an earlier replica may run, whose log stays until the partition is led.
 func (p *partitions) replicas() *heldReplicas {
 	image := p.router.View().Image
 	out := &heldReplicas{began: p.began}
@@ -95,8 +99,7 @@ func (p *partitions) replicas() *heldReplicas {
 		if number == kafka.MetadataPartition {
 			name = kafka.TopicPartition{Topic: metadata.MetadataTopic}
 		}
-		stays := p.isNamed(number, r) || r.raftID == 0 && p.isWanted(number)
-		if stays && !r.ended {
+		if (number == kafka.MetadataPartition || p.isWanted(number)) && !r.ended {
 			out.replicas = append(out.replicas, heldReplica{number, name, r.pid, r.members})
 		}
 	}
@@ -175,13 +178,7 @@ func (r *Operator) Lost(ctx context.Context) ([]*LostPartition, error) {
 	}
 	var out []*LostPartition
 	for i, h := range leaderless {
-		l := &LostPartition{
-			Partition: h.name.String(), Topic: unambiguous(view.Image, h.name.Topic),
-			Replica: mine[i].RaftID, term: mine[i].Term, number: h.number,
-			LogStart: int64(mine[i].LogStart), HighWatermark: int64(mine[i].HighWatermark),
-			LogEnd: int64(mine[i].LogEnd), Empty: mine[i].Last == 0,
-			GivenUp: h.members.IsGivenUp(mine[i].RaftID, mine[i].Since),
-		}
+		l := r.describe(view.Image, h, mine[i])
 		best, led := mine[i], mine[i].Follows()
 		for n, node := range others {
 			a := answers[i*len(others)+n]
@@ -212,6 +209,21 @@ func (r *Operator) Lost(ctx context.Context) ([]*LostPartition, error) {
 		return out, r.areGone(ctx, held)
 	}
 	return nil, nil
+}
+
+// describe says what this node has of a partition that may be lost.
+func (r *Operator) describe(image *metadata.Image, h heldReplica, s *partition.Survey) *LostPartition {
+	l := &LostPartition{
+		Partition: h.name.String(), Topic: unambiguous(image, h.name.Topic),
+		Replica: s.RaftID, term: s.Term, number: h.number,
+		LogStart: int64(s.LogStart), HighWatermark: int64(s.HighWatermark),
+		LogEnd: int64(s.LogEnd), Empty: s.Last == 0,
+		GivenUp: h.members.IsGivenUp(s.RaftID, s.Since),
+	}
+	if named, ok := replicaOn(image, h.number, r.nodeID); ok && named.RaftID != s.RaftID {
+		l.Replica, l.GivenUp, l.earlier = named.RaftID, true, true
+	}
+	return l
 }
 
 // unambiguous returns a topic's name, or nothing where a partition has the same name. An operator who means that
@@ -337,10 +349,10 @@ func (l *LostPartition) ids() (ids []uint64) {
 // give names the replicas that a recovery gives up, in the order of their nodes: what is the same of many partitions is
 // said once.
 func (l *LostPartition) give(s *partition.Survey, h heldReplica, held *heldReplicas, view *topology.View) {
-	l.gone = s.Gone(l.ids())
+	l.gone = s.Gone(append(l.ids(), l.Replica))
 	voters := slices.Concat(s.Voters, s.Outgoing)
 	if l.GivenUp { // what it knows is of before, and the others have gone on since
-		row := partition.Survey{RaftID: s.RaftID, Voters: slices.Sorted(maps.Keys(h.members.Nodes))}
+		row := partition.Survey{RaftID: l.Replica, Voters: slices.Sorted(maps.Keys(h.members.Nodes))}
 		if gone := row.Gone(l.ids()); len(gone) > 0 {
 			l.gone, voters = gone, h.members.Voters
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/go-kit/log/level"
 
+	"troupe/actors"
 	"troupe/actors/coordinator"
 	"troupe/actors/messages"
 	"troupe/actors/topology"
@@ -271,6 +272,11 @@ func (r *Operator) topics(ctx context.Context, lost []*LostPartition, out *Recov
 	}
 	within, cancel := r.system.WithTimeout(ctx, recoverStepWithin)
 	defer cancel()
+	for _, l := range lost {
+		if l.earlier {
+			r.awaitSurvivor(within, l)
+		}
+	}
 	answers, err := r.ask(within, len(lost), func(i int, to messages.ReplyTo) {
 		m := &messages.RecoverReplica{Reachable: lost[i].ids(), Reply: to}
 		r.system.Root().Send(r.partitions, &RecoverReplica{lost[i].number, m})
@@ -299,6 +305,19 @@ func (r *Operator) topics(ctx context.Context, lost []*LostPartition, out *Recov
 		}
 	}
 	return nil
+}
+
+// awaitSurvivor waits until the log of an earlier replica is that of the survivor. The row has given up the earlier
+// one, which then loads its log again under the raft id that the node is to have (actors/replica, giveUp).
+func (r *Operator) awaitSurvivor(ctx context.Context, l *LostPartition) {
+	at := actors.At(messages.AddressOf(r.nodeID), messages.ReplicaName(l.number))
+	for ctx.Err() == nil {
+		value, _ := r.one(ctx, at, func(to messages.ReplyTo) any { return messages.Ask(partition.SurveyReplica{}, to) })
+		if s, ok := value.(*partition.Survey); ok && s.RaftID == l.Replica {
+			return
+		}
+		r.await(ctx, registerPause, func(*topology.View) bool { return false })
+	}
 }
 
 // passOver has the recovery leave out the terms that are later than the replica's: others have led in them, and clients

@@ -1,0 +1,52 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A partition is moved off a node that is down, loses its only replica, and is to move back. What that node's earlier
+// replica holds is all that is left, and the others send the operator there.
+func TestRecoveredWithAnEarlierReplica(t *testing.T) {
+	calmSeeds(t, simShape{nodes: 5, stepsMax: 4_000_000}, func(t *testing.T, s *simulation) {
+		x := newSimOperator(s)
+		s.operator = x
+		s.serve()
+		ask := func(q kmsg.Request) {
+			s.pass(15 * time.Second)
+			if !x.ask(s.nodes[0], q) {
+				t.Fatalf("%T is not answered", q)
+			}
+			s.pass(15 * time.Second)
+		}
+		moveTo := func(nodes ...int32) {
+			q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+			q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+				Topic: "moved", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: nodes}},
+			}}
+			ask(q)
+		}
+		earlier, only := s.nodes[3], s.nodes[4]
+		ask(simNewTopic("moved", 1, 3))
+		moveTo(3, 4, 5)
+		x.write()
+		s.pass(time.Second)
+		earlier.crash()
+		moveTo(5)
+		only.crash()
+		only.format()
+		only.boot()
+		moveTo(5, 4)
+		earlier.boot()
+		s.pass(15 * time.Second)
+
+		out, err := earlier.tree.Operator(earlier.admission).Recover(t.Context(), []string{"moved"}, false)
+		if err != nil || len(out.Failed) > 0 || out.Recovered[0].LogEnd != 1 {
+			t.Fatalf("the recovery comes to %+v, %v", out, err)
+		}
+		x.mend()
+		x.check()
+	})
+}
