@@ -56,6 +56,8 @@ type LostPartition struct {
 	gone   []uint64
 	// earlier says that the log is that of a replica which was moved away before the node was given Replica.
 	earlier bool
+	// aheadIsRemoved says that the metadata has no replica on AheadOn any more.
+	aheadIsRemoved bool
 }
 
 // A GoneReplica does not answer. Recovering the partition gives it up.
@@ -197,7 +199,9 @@ func (r *Operator) Lost(ctx context.Context) ([]*LostPartition, error) {
 				best, l.AheadOn = s, new(int32(node))
 			}
 		}
-		if isBegun(h.members, mine[i]) || !led && mine[i].Lost(l.ids()) {
+		l.aheadIsRemoved = l.AheadOn != nil && h.members.ReplicaOn(kafka.BrokerID(*l.AheadOn)) == 0
+		isLost := mine[i].Lost(l.ids()) && (!l.earlier || best.Lost(l.ids())) // an earlier replica knows old voters
+		if isBegun(h.members, mine[i]) || !led && isLost {
 			l.give(mine[i], h, held, view)
 			if h.number == kafka.MetadataPartition {
 				l.OnlyLost = onlyOn(view.Image, lostBrokers(view.Image, r.nodeID, l.ids()))

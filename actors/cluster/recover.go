@@ -185,6 +185,10 @@ func (out *Recovery) done(l *LostPartition, s *partition.Survey) {
 }
 
 func (l *LostPartition) ahead() error {
+	if l.aheadIsRemoved && l.number != kafka.MetadataPartition {
+		return fmt.Errorf("node %d has more of its log, from before a reassignment: reassign the partition to that "+
+			"node, and recover it there", *l.AheadOn)
+	}
 	return fmt.Errorf("node %d has more of its log, or as much and goes first: recover it there", *l.AheadOn)
 }
 
@@ -270,13 +274,13 @@ func (r *Operator) topics(ctx context.Context, lost []*LostPartition, out *Recov
 	}) {
 		return errors.New("the metadata that gives the other replicas up has not reached this node; run it again")
 	}
-	within, cancel := r.system.WithTimeout(ctx, recoverStepWithin)
-	defer cancel()
 	for _, l := range lost {
 		if l.earlier {
-			r.awaitSurvivor(within, l)
+			r.awaitSurvivor(ctx, l)
 		}
 	}
+	within, cancel := r.system.WithTimeout(ctx, recoverStepWithin)
+	defer cancel()
 	answers, err := r.ask(within, len(lost), func(i int, to messages.ReplyTo) {
 		m := &messages.RecoverReplica{Reachable: lost[i].ids(), Reply: to}
 		r.system.Root().Send(r.partitions, &RecoverReplica{lost[i].number, m})
@@ -310,6 +314,8 @@ func (r *Operator) topics(ctx context.Context, lost []*LostPartition, out *Recov
 // awaitSurvivor waits until the log of an earlier replica is that of the survivor. The row has given up the earlier
 // one, which then loads its log again under the raft id that the node is to have (actors/replica, giveUp).
 func (r *Operator) awaitSurvivor(ctx context.Context, l *LostPartition) {
+	ctx, cancel := r.system.WithTimeout(ctx, recoverStepWithin)
+	defer cancel()
 	at := actors.At(messages.AddressOf(r.nodeID), messages.ReplicaName(l.number))
 	for ctx.Err() == nil {
 		value, _ := r.one(ctx, at, func(to messages.ReplyTo) any { return messages.Ask(partition.SurveyReplica{}, to) })

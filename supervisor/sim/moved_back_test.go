@@ -1,13 +1,14 @@
 package sim
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A partition is moved off a node that is down, loses its only replica, and is to move back. What that node's earlier
+// A partition is moved off a node that is cut off, loses its only replica, and is to move back. What that node's earlier
 // replica holds is all that is left, and the others send the operator there.
 func TestRecoveredWithAnEarlierReplica(t *testing.T) {
 	calmSeeds(t, simShape{nodes: 5, stepsMax: 4_000_000}, func(t *testing.T, s *simulation) {
@@ -33,16 +34,24 @@ func TestRecoveredWithAnEarlierReplica(t *testing.T) {
 		moveTo(3, 4, 5)
 		x.write()
 		s.pass(time.Second)
-		earlier.crash()
+		for _, n := range s.nodes {
+			if n != earlier { // until the other disk is lost; the replica runs on meanwhile
+				s.net.cutOff(earlier, n, 35*time.Second)
+				s.net.cutOff(n, earlier, 35*time.Second)
+			}
+		}
 		moveTo(5)
 		only.crash()
 		only.format()
 		only.boot()
-		moveTo(5, 4)
-		earlier.boot()
-		s.pass(15 * time.Second)
+		s.pass(30 * time.Second)
+		out, err := only.tree.Operator(only.admission).Recover(t.Context(), []string{"moved"}, false)
+		if err != nil || len(out.Failed) != 1 || !strings.Contains(out.Failed[0].Reason, "reassign the partition") {
+			t.Fatalf("the recovery with the empty disk comes to %+v, %v", out, err)
+		}
 
-		out, err := earlier.tree.Operator(earlier.admission).Recover(t.Context(), []string{"moved"}, false)
+		moveTo(5, 4)
+		out, err = earlier.tree.Operator(earlier.admission).Recover(t.Context(), []string{"moved"}, false)
 		if err != nil || len(out.Failed) > 0 || out.Recovered[0].LogEnd != 1 {
 			t.Fatalf("the recovery comes to %+v, %v", out, err)
 		}
