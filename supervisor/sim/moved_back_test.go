@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A partition is moved off a node that is cut off, loses its only replica, and is to move back. What that node's earlier
-// replica holds is all that is left, and the others send the operator there.
+// A partition is moved off a node that is cut off, loses its only replica, and is to move back. What that node's
+// earlier replica holds is all that is left, and the others send the operator there.
 func TestRecoveredWithAnEarlierReplica(t *testing.T) {
 	calmSeeds(t, simShape{nodes: 5, stepsMax: 4_000_000}, func(t *testing.T, s *simulation) {
 		x := newSimOperator(s)
