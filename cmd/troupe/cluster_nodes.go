@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -36,13 +37,16 @@ type clusterNodes struct {
 }
 
 // connectNodes returns the nodes of a cluster, once a broker has answered. Where clients are sent to addresses that
-// can't be reached from here it says so, and the answers of that broker have to do.
+// can't be reached from here it says so, and the answers of that broker have to do. Another cluster at such an
+// address is an error.
 func (b *broker) connectNodes(ctx context.Context) (*clusterNodes, error) {
 	first, err := b.firstAnswer(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := b.checkNamed(ctx, first); err != nil {
+	if err := b.checkNamed(ctx, first); errors.Is(err, errOtherCluster) {
+		return nil, failed(err)
+	} else if err != nil {
 		fmt.Fprintln(b.c.err, "troupe:", err)
 	}
 	n := &clusterNodes{entry: first.address, each: map[string]*kgo.Client{}}
@@ -101,6 +105,9 @@ func (n *clusterNodes) askNode(ctx context.Context, address string, within time.
 	a := &nodeAnswer{id: -1, node: node}
 	if a.cluster, err = describeCluster(ctx, node); err != nil {
 		return nil, err
+	}
+	if id := a.cluster.ClusterID; id != n.known.ClusterID { // checkNamed does not see the addresses of fenced nodes
+		return nil, fmt.Errorf("cluster %s answers at %s, and not cluster %s", id, address, n.known.ClusterID)
 	}
 	m := kmsg.NewPtrMetadataRequest()
 	m.Topics = nil

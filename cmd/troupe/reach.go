@@ -21,6 +21,7 @@ const reachWithin = 5 * time.Second
 // An answer is what the first of some brokers to answer says.
 type answer struct {
 	address       string   // where it was asked
+	cluster       string   // its cluster id
 	named         []string // the addresses that it gives to clients, of all brokers
 	hasController bool
 }
@@ -44,17 +45,7 @@ func (b *broker) askFirst(ctx context.Context, addresses []string) (*answer, err
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()
 	defer b.c.hintLater("no broker has answered yet at " + strings.Join(addresses, ", ")).Stop()
-	type result struct {
-		*answer
-		err error
-	}
-	results := make(chan result, len(addresses))
-	for _, address := range addresses {
-		go func() {
-			a, err := askAt(ctx, address)
-			results <- result{a, err}
-		}()
-	}
+	results := askAtEach(ctx, addresses)
 	var reasons []string
 	for range addresses {
 		r := <-results
@@ -65,6 +56,24 @@ func (b *broker) askFirst(ctx context.Context, addresses []string) (*answer, err
 	}
 	slices.Sort(reasons)
 	return nil, errors.New(strings.Join(reasons, ", "))
+}
+
+// An attempt is the answer at an address, or why there is none.
+type attempt struct {
+	*answer
+	err error
+}
+
+// askAtEach asks the brokers at some addresses, all at once. The channel gets one attempt for each address.
+func askAtEach(ctx context.Context, addresses []string) <-chan attempt {
+	results := make(chan attempt, len(addresses))
+	for _, address := range addresses {
+		go func() {
+			a, err := askAt(ctx, address)
+			results <- attempt{a, err}
+		}()
+	}
+	return results
 }
 
 // askAt asks the broker at an address for all brokers.
@@ -80,7 +89,7 @@ func askAt(ctx context.Context, address string) (*answer, error) {
 	if err != nil {
 		return nil, unreached(address, err)
 	}
-	a := &answer{address: address, hasController: m.ControllerID >= 0}
+	a := &answer{address: address, cluster: orEmpty(m.ClusterID), hasController: m.ControllerID >= 0}
 	for _, b := range m.Brokers {
 		a.named = append(a.named, addressOf(b.Host, b.Port))
 	}
@@ -99,18 +108,35 @@ func unreached(address string, err error) error {
 	return fmt.Errorf("%s (%w)", address, err)
 }
 
-// checkNamed tells whether any broker answers at the address that it gives to clients, by the answer of one.
+// checkNamed checks the addresses that a broker gives to clients: its own cluster must answer at one of them, and
+// another cluster at none (errOtherCluster). Once one has answered, the rest have noticedWithin: a node may be frozen.
 func (b *broker) checkNamed(ctx context.Context, a *answer) error {
-	if len(a.named) == 0 || slices.Contains(a.named, a.address) {
-		return nil
+	reached := a
+	if len(a.named) > 0 && !slices.Contains(a.named, a.address) {
+		var err error
+		if reached, err = b.askFirst(ctx, a.named); err != nil {
+			return fmt.Errorf("the broker at %s answers, but sends clients to an address that can't be reached from "+
+				"here: %w\n%s",
+				a.address, err, addressHint)
+		}
 	}
-	if _, err := b.askFirst(ctx, a.named); err != nil {
-		return fmt.Errorf("the broker at %s answers, but sends clients to an address that can't be reached from "+
-			"here: %w\n%s",
-			a.address, err, addressHint)
+	ctx, cancel := context.WithTimeout(ctx, noticedWithin)
+	defer cancel()
+	rest := slices.DeleteFunc(slices.Clone(a.named), func(address string) bool { return address == reached.address })
+	results := askAtEach(ctx, rest)
+	for range rest {
+		if r := <-results; r.err == nil && r.cluster != a.cluster {
+			reached = r.answer
+		}
+	}
+	if reached.cluster != a.cluster {
+		return fmt.Errorf("%w: the broker at %s is of cluster %s, but sends clients to %s, where cluster %s "+
+			"answers\n%s", errOtherCluster, a.address, a.cluster, reached.address, reached.cluster, addressHint)
 	}
 	return nil
 }
+
+var errOtherCluster = errors.New("nothing was done")
 
 // addressHint is what to do about a node that gives clients an address of no use.
 const addressHint = "Set advertised.address on each node to one that its clients reach, or\n" +

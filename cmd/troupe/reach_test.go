@@ -43,6 +43,37 @@ func TestUnreachableAddress(t *testing.T) {
 	}
 }
 
+// A broker sends clients to an address at which another cluster answers. No command does anything there.
+func TestAddressOfAnotherCluster(t *testing.T) {
+	other := launch(t, anyPorts(t.TempDir())...)
+	server := launch(t, anyPorts(t.TempDir(), "--set", "advertised.address="+other.kafka)...)
+	if code, _, stderr := troupe(t, "", "topic", "create", "orders", "-b", other.kafka); code != exitOK {
+		t.Fatal(stderr)
+	}
+	for _, command := range []string{
+		"produce orders", "consume orders --timeout 1ms", "group list", "topic delete orders", "cluster status",
+		"cluster rebalance", "cluster drain 1", "cluster unregister 2",
+	} {
+		code, out, stderr := troupe(t, "x\n", append(strings.Fields(command), "-b", server.kafka)...)
+		if code != exitFailed || !strings.Contains(stderr, "sends clients to "+other.kafka+", where cluster ") ||
+			!strings.Contains(stderr, "Set advertised.address") {
+			t.Errorf("%s ends with %d: %s%s", command, code, out, stderr)
+		}
+	}
+	if _, out, _ := troupe(t, "", "topic", "list", "-b", other.kafka); !strings.Contains(out, "orders") {
+		t.Errorf("the other cluster has these topics: %s", out)
+	}
+	// Of several nodes only one may have such an address.
+	first, err := askAt(t.Context(), server.kafka)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first.named = append(first.named, first.address)
+	if err := (&broker{c: &console{err: io.Discard}}).checkNamed(t.Context(), first); err == nil {
+		t.Error("the other cluster is not noticed beside a node that has the right address")
+	}
+}
+
 // A command goes on with the broker that has answered first: one that is frozen takes connections, and would be waited
 // for.
 func TestFrozenBroker(t *testing.T) {
