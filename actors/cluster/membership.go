@@ -89,14 +89,11 @@ func (p membership) producer() actor.Producer {
 	return func() actor.Actor { return new(p) }
 }
 
-// What membership says to itself.
-type (
-	lookAround struct{}
-	joined     struct {
-		cluster string
-		err     error
-	}
-)
+// joined tells membership that the data folder belongs to a cluster now, or why it does not.
+type joined struct {
+	cluster string
+	err     error
+}
 
 const (
 	lookEvery = 250 * time.Millisecond
@@ -128,15 +125,15 @@ func (p *membership) Receive(ctx actor.Context) {
 // Failed keeps the message for the next incarnation, which handles it before all others: nobody says it again. It is
 // given up where that panics, too.
 func (p *membership) Failed(_ *actors.Panic, message any) {
-	if _, ok := message.(*lookAround); !ok { // it does so as it starts
+	if _, ok := message.(*actors.Task); !ok { // the only task is to look, and start does that
 		p.missed = message
 	}
 }
 
 func (p *membership) handle(message any) {
 	switch m := message.(type) {
-	case *lookAround:
-		p.look()
+	case *actors.Task:
+		m.Run(p)
 	case *link.Met:
 		p.meet(m)
 	case *joined:
@@ -210,7 +207,7 @@ func (p *membership) look() {
 		if complete {
 			every = lookRarely
 		}
-		p.system.After(every, p.self, &lookAround{})
+		p.system.After(every, p.self, &actors.Task{Of: p, Do: p.look})
 	}
 }
 

@@ -120,6 +120,37 @@ func TestSeedOfAnotherCluster(t *testing.T) {
 	}
 }
 
+// After a panic the seeds are asked as often as before: the timer of the last incarnation begins no second series.
+func TestLooksAfterPanic(t *testing.T) {
+	st := actors.NewStepper(1, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	system := actors.NewSystem(actors.Options{
+		Address: "1", Incarnation: 1, Stepper: st, Rand: st.Rand(), Policies: Policies,
+	})
+	defer st.Kill(system)
+	net := &probedNetwork{system: system, answer: link.Met{Err: errors.New("connection refused")}}
+	p := memberOne(system, net, spawn(t, system, "nobody", actor.ReceiveFunc(func(actor.Context) {})), "10.0.0.9:9640")
+	calls := 0
+	p.linkedWith = func(kafka.BrokerID, string) {
+		if calls++; calls == 1 {
+			panic("once")
+		}
+	}
+	pid, err := system.Spawn(nil, actors.Kind{Name: "membership", Prompt: true}, "membership", p.producer())
+	if err != nil {
+		t.Fatal(err)
+	}
+	system.Root().Send(pid, &link.Down{Node: 2})
+	if !st.Run(func() bool { return calls == 2 }, 1000) {
+		t.Fatal("the actor does not come back")
+	}
+	const looks = 20
+	before, end := net.probes, st.Now().Add(looks*lookEvery)
+	st.Run(func() bool { return !st.Now().Before(end) }, 10_000)
+	if n := net.probes - before; n < looks-1 || n > looks+1 {
+		t.Errorf("the seed is asked %d times, want %d", n, looks)
+	}
+}
+
 // Where a node knows an old address of a seed, or of the node that leads the metadata, the seed knows better.
 func TestAddressesHaveChanged(t *testing.T) {
 	const seed, leader = "10.0.0.3:9640", "10.0.0.2:9640"
