@@ -47,6 +47,9 @@ type partitions struct {
 	orphans   []kafka.PartitionNumber
 	seen      topology.Nodes  // at which the replicas were last asked to look
 	followed  *metadata.Image // with which they were last brought in line
+	// untold are the internal partitions whose coordinators here have not heard of that image. reconcile names them
+	// all, and tellCoordinators takes out those that the view has led here.
+	untold    []kafka.PartitionNumber
 	began     time.Time
 	ending    bool // the actor is, or this incarnation of it: the replicas end with it
 	beginners beginners
@@ -105,6 +108,7 @@ func (p *partitions) Receive(ctx actor.Context) {
 		if v := p.router.View(); v.Image != p.followed || p.departing || p.beginners.mayGoOn(v) {
 			p.reconcile(ctx)
 		}
+		p.tellCoordinators(ctx)
 		p.dropOrphans(ctx.Self())
 	case *listReplicas:
 		ctx.Send(m.reply.PID, &messages.Reply{Slot: m.reply.Slot, Value: p.replicas()})
@@ -220,7 +224,7 @@ func (p *partitions) all(ctx actor.Context, message any) {
 func (p *partitions) reconcile(ctx actor.Context) {
 	view := p.router.View()
 	image, folder := view.Image, p.identity()
-	p.followed = image
+	p.followed, p.untold = image, nil
 	if folder.Replica != 0 && p.running[kafka.MetadataPartition] == nil {
 		p.start(ctx, kafka.MetadataPartition, p.template.metadataReplica(folder.ClusterID, folder.Replica),
 			p.metadataMembers())
@@ -265,10 +269,11 @@ func (p *partitions) reconcile(ctx actor.Context) {
 			ctx.Send(r.pid, &messages.Configure{Config: config})
 		}
 		p.setMembers(ctx, r, w.members)
-		if l, ok := view.LeaderOf(number); w.internal && ok && l.Broker == p.nodeID {
-			ctx.Send(l.Coordinator, &messages.MetadataChanged{})
+		if w.internal {
+			p.untold = append(p.untold, number)
 		}
 	}
+	p.tellCoordinators(ctx)
 	p.wait(waiting)
 	if after, must := p.beginners.lookAgain(); must {
 		p.after(after, func() {
@@ -277,6 +282,19 @@ func (p *partitions) reconcile(ctx actor.Context) {
 		})
 	}
 	p.stopOthers(ctx, wanted)
+}
+
+// tellCoordinators tells the coordinators that lead here that the metadata has changed. A coordinator may serve before
+// the view names this node as its leader: it is told when the view does.
+func (p *partitions) tellCoordinators(ctx actor.Context) {
+	view := p.router.View()
+	p.untold = slices.DeleteFunc(p.untold, func(number kafka.PartitionNumber) bool {
+		l, ok := view.LeaderOf(number)
+		if ok = ok && l.Broker == p.nodeID; ok {
+			ctx.Send(l.Coordinator, &messages.MetadataChanged{})
+		}
+		return ok
+	})
 }
 
 // isWanted tells whether a partition has a replica here.

@@ -69,6 +69,42 @@ func TestReplicasOfBeforeTheFolderBeganAnew(t *testing.T) {
 	}
 }
 
+// A coordinator may serve before the view names its node as the leader. It hears of a change of the metadata in between
+// as soon as the view does, and once.
+func TestMetadataChangedBeforeLed(t *testing.T) {
+	st, p, parent := startPartitions(t, `{"number":7,"replicas":[{"broker":1,"raft":1}]}`)
+	heard := 0
+	coordinator := spawn(t, p.system, "coordinator", actor.ReceiveFunc(func(ctx actor.Context) {
+		if _, ok := ctx.Message().(*messages.MetadataChanged); ok {
+			heard++
+		}
+	}))
+	show := func(view *topology.View) {
+		p.router.Set(view)
+		p.system.Root().Send(parent, &viewChanged{})
+		st.Run(func() bool { return false }, 200)
+	}
+	change := func(key, value string) {
+		rows := []record.KeyValue{{Key: []byte(key), Value: []byte(value)}}
+		view, err := p.router.View().WithMetadata(rows, false, p.router.View().Upto+1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		show(view)
+	}
+	change("topic/"+metadata.OffsetsTopic,
+		`{"internal":true,"partitions":[{"number":8,"replicas":[{"broker":1,"raft":1}]}]}`)
+	change("broker/5", `{"store":"e"}`)
+	led := messages.Led{Number: 8, Leader: messages.Leader{
+		Broker: 1, Epoch: 1, Replica: p.running[8].pid, Coordinator: coordinator,
+	}}
+	for range 2 {
+		if show(p.router.View().WithLocalLeaders(st.Now(), led)); heard != 1 {
+			t.Fatalf("the coordinator has heard of %d changes, want 1", heard)
+		}
+	}
+}
+
 // A replica that can't be started is out of service, so that the node does not wait for its leader.
 func TestReplicaThatCannotStart(t *testing.T) {
 	st := actors.NewStepper(1, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
