@@ -16,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/actors/cluster"
+	"troupe/actors/coordinator"
+	"troupe/partition/config"
 	"troupe/partition/metadata"
 )
 
@@ -223,7 +225,8 @@ func runsOf(names []string) (runs []string) {
 
 // isOwn tells whether a partition is one of the cluster's own, whose older records are kept as a state.
 func isOwn(partition string) bool {
-	return slices.Contains([]string{metadata.MetadataTopic, metadata.OffsetsTopic},
+	defaults, _ := config.Load(config.Sources{}) // nothing is read that could be wrong
+	return slices.Contains(append(coordinator.Topics(cluster.Machines(defaults)), metadata.MetadataTopic),
 		partition[:strings.LastIndexByte(partition, '-')])
 }
 

@@ -615,3 +615,16 @@ func TestNobodyIsLostAtOnce(t *testing.T) {
 	c.write(ctx, c.client(), "orders", 0, 50, 100)
 	c.read(ctx, "orders", 0, 100)
 }
+
+// The log of an internal topic begins with a state, and that of any other with its records.
+func TestWordsForAnEmptyLog(t *testing.T) {
+	for partition, want := range map[string]string{
+		"__cluster_metadata-0": "the state up to offset 4",
+		"__consumer_offsets-7": "the state up to offset 4",
+		"__orders-0":           "no records, the log ends at offset 5",
+	} {
+		if got := recordsOf(partition, 5, 5); got != want {
+			t.Errorf("%s: %s, want %s", partition, got, want)
+		}
+	}
+}
