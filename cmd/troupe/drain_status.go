@@ -99,7 +99,7 @@ func (s *drainStatus) line() string {
 	if s.Voter {
 		voter = ", and a vote on the metadata"
 	}
-	return fmt.Sprintf("node %d has %d leaders, %d replicas%s", s.Node, s.Leaders, s.Replicas, voter)
+	return describeLoad(s.Node, s.Leaders, s.Replicas) + voter
 }
 
 // done says what is left to do.
@@ -150,4 +150,17 @@ func firstOf(names []string) string {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:namesShown], ", "), n)
 	}
 	return strings.Join(names, ", ")
+}
+
+// describeLoad says how many partitions a node leads, and of how many it has a replica.
+func describeLoad(node int32, leaders, replicas int) string {
+	return fmt.Sprintf("node %d has %s, %s", node, counted(leaders, "leader"), counted(replicas, "replica"))
+}
+
+// counted is a number with its noun, as in "1 leader" and "2 leaders".
+func counted(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
 }

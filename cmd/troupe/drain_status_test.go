@@ -39,7 +39,7 @@ func TestDrainStatus(t *testing.T) {
 	}{
 		{
 			"it has all", 1, [3][]int32{{1}, {1, 2}, {1, 2}}, nil,
-			"node 1 has 1 leaders, 1 replicas, and a vote on the metadata", true, "", false,
+			"node 1 has 1 leader, 1 replica, and a vote on the metadata", true, "", false,
 		},
 		{
 			"it has nothing", 4, [3][]int32{{1}, {1, 2}, {1, 2}}, nil, "node 4 has 0 leaders, 0 replicas", false, "",
@@ -55,47 +55,47 @@ func TestDrainStatus(t *testing.T) {
 			"no other node is there to vote on the metadata", false,
 		},
 		{
-			"a replica that can go", 4, [3][]int32{{1}, {1, 4}, {1, 4}}, nil, "node 4 has 0 leaders, 1 replicas", true,
+			"a replica that can go", 4, [3][]int32{{1}, {1, 4}, {1, 4}}, nil, "node 4 has 0 leaders, 1 replica", true,
 			"", false,
 		},
-		{"a replica that can't", 4, [3][]int32{{1}, {1, 2, 4}, {1, 2, 4}}, nil, "node 4 has 0 leaders, 1 replicas",
+		{"a replica that can't", 4, [3][]int32{{1}, {1, 2, 4}, {1, 2, 4}}, nil, "node 4 has 0 leaders, 1 replica",
 			false,
 			"2 other nodes are there to take replicas, which is too few for 1 partitions of: t (3 replicas). Add " +
 				"a node, or lower the number of replicas of these topics with kafka-reassign-partitions.sh; the " +
 				"drain goes on by itself then", false},
 		{"nor does its vote go then", 1, [3][]int32{{2}, {1, 2, 4}, {1, 2, 4}}, nil,
-			"node 1 has 0 leaders, 1 replicas, and a vote on the metadata", false,
+			"node 1 has 0 leaders, 1 replica, and a vote on the metadata", false,
 			"2 other nodes are there to take replicas, which is too few for 1 partitions of: t (3 replicas). Add " +
 				"a node, or lower the number of replicas of these topics with kafka-reassign-partitions.sh; the " +
 				"drain goes on by itself then", false},
 		{"nor where the other node is drained too", 4, [3][]int32{{1}, {1, 4}, {1, 4}}, drained(2),
-			"node 4 has 0 leaders, 1 replicas", false,
+			"node 4 has 0 leaders, 1 replica", false,
 			"1 other nodes are there to take replicas, which is too few for 1 partitions of: t (2 replicas). Add " +
 				"a node, or lower the number of replicas of these topics with kafka-reassign-partitions.sh; the " +
 				"drain goes on by itself then", false},
 		{
 			"leadership can go where the replica can't", 4, [3][]int32{{4}, {1, 2, 4}, {1, 4}}, nil,
-			"node 4 has 1 leaders, 1 replicas", true, "", false,
+			"node 4 has 1 leader, 1 replica", true, "", false,
 		},
 		{
-			"on its way", 4, [3][]int32{{1}, {4, 2, 1}, {1, 2}}, moving, "node 4 has 0 leaders, 1 replicas", true, "",
+			"on its way", 4, [3][]int32{{1}, {4, 2, 1}, {1, 2}}, moving, "node 4 has 0 leaders, 1 replica", true, "",
 			false,
 		},
 		{"on its way to a node that is not there", 4, [3][]int32{{2}, {3, 2, 4, 1}, {1, 2, 4}}, gone,
-			"node 4 has 0 leaders, 1 replicas", false,
+			"node 4 has 0 leaders, 1 replica", false,
 			"1 partitions are being reassigned to nodes that are not there (3), and the drain waits for that: " +
 				"t-0. Start these nodes, or end the reassignments with kafka-reassign-partitions.sh --cancel; the " +
 				"drain goes on by itself then", false},
 		{
 			"leadership can go meanwhile", 4, [3][]int32{{4}, {3, 2, 4, 1}, {1, 2, 4}}, gone,
-			"node 4 has 1 leaders, 1 replicas", true, "", false,
+			"node 4 has 1 leader, 1 replica", true, "", false,
 		},
 		{"but not to a replica that goes too", 4, [3][]int32{{4}, {3, 2, 4, 1}, {1, 4}}, gone,
-			"node 4 has 1 leaders, 1 replicas", false,
+			"node 4 has 1 leader, 1 replica", false,
 			"1 partitions are being reassigned to nodes that are not there (3), and the drain waits for that: " +
 				"t-0. Start these nodes, or end the reassignments with kafka-reassign-partitions.sh --cancel; the " +
 				"drain goes on by itself then", false},
-		{"nobody leads", 4, [3][]int32{{-1}, {4}, nil}, nil, "node 4 has 0 leaders, 1 replicas", false,
+		{"nobody leads", 4, [3][]int32{{-1}, {4}, nil}, nil, "node 4 has 0 leaders, 1 replica", false,
 			"1 partitions have no leader, so that they can't be moved: t-0. Start the nodes that hold their other " +
 				"replicas; see 'troupe partition recover --help' where these are lost for ever", false},
 		{

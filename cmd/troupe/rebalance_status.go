@@ -121,7 +121,7 @@ func (s *rebalanceStatus) goesOn() bool { return len(s.Moving) > len(s.Stuck) }
 func (s *rebalanceStatus) done() string {
 	var lines []string
 	for _, n := range s.Nodes {
-		lines = append(lines, fmt.Sprintf("node %d has %d leaders, %d replicas", n.Node, n.Leaders, n.Replicas))
+		lines = append(lines, describeLoad(n.Node, n.Leaders, n.Replicas))
 	}
 	return strings.Join(lines, "\n")
 }
