@@ -279,6 +279,10 @@ func (b *broker) printStatus(s *clusterStatus) error {
 	}
 	fmt.Fprintf(b.c.out, "partitions %d  leaderless %d  under-replicated %s  reassignments %d\n", p.Total,
 		len(p.Leaderless), lacking, len(s.Reassignments))
+	if p.UnderReplicated == nil {
+		fmt.Fprintln(b.c.out, "Which replicas are in sync is not known: clients are told one address for all\n"+
+			"nodes (advertise.single). Ask a node that was started without that setting.")
+	}
 	var under, few, moving []string
 	for _, u := range p.UnderReplicated {
 		under = append(under, fmt.Sprintf("%s (replicas %s, in sync %s)", u.Partition, ids(u.Replicas), ids(u.InSync)))

@@ -269,7 +269,8 @@ func TestSingleAddress(t *testing.T) {
 		reader.Close()
 	}
 	if code, out, stderr := troupe(t, "", "cluster", "status", "-b", c.kafka[0]); code != exitOK ||
-		strings.Count(out, " live ") != 3 || !strings.Contains(out, "under-replicated ?") {
+		strings.Count(out, " live ") != 3 || !strings.Contains(out, "under-replicated ?") ||
+		!strings.Contains(out, "(advertise.single)") {
 		t.Errorf("cluster status ends with %d: %s%s", code, out, stderr)
 	}
 	groups, err := admin.ListGroups(ctx)
