@@ -272,7 +272,8 @@ func TestNoBroker(t *testing.T) {
 	}
 	l.Close()
 	code, _, stderr := troupe(t, "", "topic", "list", "-b", l.Addr().String())
-	if code != exitFailed || !strings.Contains(stderr, "no broker answers at "+l.Addr().String()) {
+	if code != exitFailed || !strings.Contains(stderr, "no broker answers at "+l.Addr().String()) ||
+		!strings.Contains(stderr, "'troupe health'") {
 		t.Errorf("ends with %d: %s", code, stderr)
 	}
 }

@@ -33,7 +33,8 @@ func (b *broker) firstAnswer(ctx context.Context) (*answer, error) {
 	}
 	first, err := b.askFirst(ctx, b.bootstrap)
 	if err != nil {
-		const hint = "'troupe server' starts one here, and -b or %s names another"
+		const hint = "'troupe server' starts one here, and -b or %s names another.\n" +
+			"A node that runs may be waiting for its cluster: 'troupe health' tells"
 		return nil, failed(fmt.Errorf("no broker answers at %w; "+hint, err, config.BootstrapServer))
 	}
 	return first, nil
