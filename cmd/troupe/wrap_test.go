@@ -29,8 +29,8 @@ func TestWrap(t *testing.T) {
 	}
 }
 
-// Whatever the width of a terminal is, the manual's lines fit, but for what stands in quotes, and its commands are what
-// they were.
+// Whatever the width of a terminal is, the manual's lines fit, but for what stands in quotes on a narrow one, and its
+// commands are what they were.
 func TestManualIsWrapped(t *testing.T) {
 	for _, page := range manualPages() {
 		text := manualPage(page)
@@ -38,7 +38,7 @@ func TestManualIsWrapped(t *testing.T) {
 			wrapped := wrap(text, columns)
 			for line := range strings.Lines(wrapped) {
 				if n := utf8.RuneCountInString(strings.TrimSpace(line)); n > columns && columns >= 60 &&
-					!strings.Contains(line, "'") {
+					(columns >= helpColumns || !strings.Contains(line, "'")) {
 					t.Errorf("%s has a line of %d columns, not %d: %s", page, n, columns, line)
 				}
 			}
