@@ -18,7 +18,8 @@ def produce(bootstrap, topic, codec, first, count):
     failed = []
     p = Producer({"bootstrap.servers": bootstrap, "compression.type": codec, "enable.idempotence": True})
     for i in range(int(first), int(first) + int(count)):
-        p.produce(topic, key=f"k{i}", value=f"v{i}", headers={"h": f"h{i}"}, on_delivery=lambda e, m: e and failed.append(e))
+        p.produce(topic, key=f"k{i}", value=f"v{i}", headers={"h": f"h{i}"},
+                  on_delivery=lambda e, m: e and failed.append(e))
         p.poll(0)
     if p.flush(60) or failed:
         sys.exit(f"not all records were delivered: {failed[:1]}")

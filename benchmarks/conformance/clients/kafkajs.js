@@ -1,9 +1,10 @@
 // KafkaJS as the suite's client: create|produce|read|group BOOTSTRAP TOPIC ...
 const { Kafka, CompressionTypes, logLevel } = require('kafkajs')
 
-const show = (partition, m) => console.log(partition, m.offset, m.key.toString(), m.value.toString(), m.headers.h.toString())
-// Where coordinators move all the time its default of 5 attempts, with ever longer pauses, is soon used up. A consumer has that default
-// unless it is told otherwise itself.
+const show = (partition, m) =>
+  console.log(partition, m.offset, m.key.toString(), m.value.toString(), m.headers.h.toString())
+// Where coordinators move all the time its default of 5 attempts, with ever longer pauses, is soon used up.
+// A consumer has that default unless it is told otherwise itself.
 const retry = { retries: 20, maxRetryTime: 1000 }
 const open = (bootstrap) => new Kafka({ brokers: [bootstrap], logLevel: logLevel.ERROR, retry })
 
@@ -14,8 +15,9 @@ async function create(bootstrap, topic, partitions) {
   await admin.disconnect()
 }
 
-// produce sends to one partition at a time. Of a call for several partitions KafkaJS notes which broker has answered, not which partition: where one moves between its tries, KafkaJS
-// leaves it out, or sends it twice, with sequence numbers that are wrong from then on. So it does with Apache Kafka.
+// produce sends to one partition at a time. Of a call for several partitions KafkaJS notes which broker has
+// answered, not which partition: where one moves between its tries, KafkaJS leaves it out, or sends it twice, with
+// sequence numbers that are wrong from then on. So it does with Apache Kafka.
 async function produce(bootstrap, topic, codec, first, count) {
   let calls = 0
   const createPartitioner = () => ({ partitionMetadata }) => calls % partitionMetadata.length
@@ -27,12 +29,14 @@ async function produce(bootstrap, topic, codec, first, count) {
   })
   const some = Math.ceil(messages.length / 30)
   for (let i = 0; i < messages.length; i += some, calls++) {
-    await producer.send({ topic, compression: codec === 'gzip' ? CompressionTypes.GZIP : CompressionTypes.None, messages: messages.slice(i, i + some) })
+    const compression = codec === 'gzip' ? CompressionTypes.GZIP : CompressionTypes.None
+    await producer.send({ topic, compression, messages: messages.slice(i, i + some) })
   }
   await producer.disconnect()
 }
 
-// take reads as a member of a group: KafkaJS knows no other way. When the coordinator moves, it joins again and goes back to what is committed, so that records come again.
+// take reads as a member of a group: KafkaJS knows no other way. When the coordinator moves, it joins again and goes
+// back to what is committed, so that records come again.
 async function take(bootstrap, topic, groupId, count) {
   const consumer = open(bootstrap).consumer({ groupId, retry })
   await consumer.connect()

@@ -11,8 +11,10 @@ create) kcat -b "$bootstrap" -L -t "$topic" -X allow.auto.create.topics=true >/d
 produce) # with one header for all records: kcat has no other
   codec=$1 first=$2 count=$3
   [ "$codec" = none ] || compress="-z $codec"
-  seq "$first" $((first + count - 1)) | awk '{print "k" $1 "\tv" $1}' | kcat -b "$bootstrap" -P -t "$topic" -K $'\t' -H h=same ${compress:-} -X enable.idempotence=true ;;
+  seq "$first" $((first + count - 1)) | awk '{print "k" $1 "\tv" $1}' |
+    kcat -b "$bootstrap" -P -t "$topic" -K $'\t' -H h=same ${compress:-} -X enable.idempotence=true ;;
 read) kcat -b "$bootstrap" -C -t "$topic" -o beginning -c "$1" -q -f "$format" | plain ;;
 group)
-  kcat -b "$bootstrap" -G "$1" -c "$2" -q -f "$format" -X auto.offset.reset=earliest -X session.timeout.ms=6000 "$topic" | plain ;;
+  kcat -b "$bootstrap" -G "$1" -c "$2" -q -f "$format" -X auto.offset.reset=earliest \
+    -X session.timeout.ms=6000 "$topic" | plain ;;
 esac
