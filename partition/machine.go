@@ -29,7 +29,8 @@ type Reply struct {
 // still leads; but for those that may leave at once.
 //
 // The asks leave like replies. They are not stored: a machine that needs an answer after a restart, too, records that
-// it has asked, and asks again in Restore.
+// it has asked, and asks again in Restore. Unless its coordinator.Kind has SweepEvery, it is restored only when the
+// next request for its key comes.
 type Outcome struct {
 	Records []record.KeyValue
 	Replies []Reply
@@ -41,7 +42,7 @@ type Outcome struct {
 type Ask struct {
 	ID         uint64 // names the question in Answered
 	Partition  kafka.PartitionNumber
-	Topic, Key string // of a machine, for questions that are for none of partitions
+	Topic, Key string // name the machine that is asked, where Body is no Question
 	Body       any    // a Question, or what the machine serves; whoever is asked owns it
 }
 

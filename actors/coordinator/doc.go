@@ -30,9 +30,15 @@
 // when it begins to serve, when partitions were deleted, and every Kind.SweepEvery: it restores each machine from its
 // rows, and gives it an actor if it has something to do. That is how an idle group forgets offsets.
 //
-// To add a kind of machine takes a package with the machine, a Kind in the table of the node (actors/cluster,
-// Machines), and rows for what other nodes ask it (actors/wire, values). partition/machinetest is such a package, and
-// TestMachineOfOneRow in supervisor/sim adds its row. A handler of actors/api asks any kind with Request.askMachine.
+// To add a kind of machine takes:
+//
+//   - a package with the machine, named among the deterministic ones in .ci/layers;
+//   - a Kind in the table of the node (actors/cluster, Machines);
+//   - rows for what other nodes ask it (actors/wire, values). A body that is a kmsg request needs a row in versions
+//     (actors/wire/kmsg.go).
+//
+// partition/machinetest is such a package, and TestMachineOfOneRow in supervisor/sim adds its Kind. A handler of
+// actors/api asks any kind with Request.askMachine.
 //
 // Whoever has a request answers it: the actor of the key from when it comes there until the machine has answered, then
 // the coordinator. When either ends it refuses the requests that it still has, and so does the mailbox of an actor that

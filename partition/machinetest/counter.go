@@ -1,5 +1,6 @@
 // Package machinetest has a small partition.Machine as an example of how one is added: this package, and one row in the
-// table of a node (coordinator.Kind; the table is actors/cluster/machines.go, and a test adds the row).
+// table of a node (coordinator.Kind; the table is actors/cluster/machines.go, and a test adds the row). The whole
+// recipe is in actors/coordinator/doc.go.
 package machinetest
 
 import (
