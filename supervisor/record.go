@@ -18,7 +18,8 @@
 //	actors/replica     » replica.written        tells raft, which commits the entry once a majority has it
 //	partition            Partition.apply        moves the high watermark; fetches that wait are answered
 //	partition            Partition.replicated   answers the Produce once min.insync.replicas voters have the record
-//	actors/api         » producing.answer       fills in the response, and encodes it after the last answer
+//	actors/api         » producing.answer       fills in the partition's part of the response
+//	actors/api           producing.finish       has the response encoded, after the last answer
 //	actors/session     » conn.writeAll          writes the answers whose turn it is
 //
 // On a follower the entry comes to replica.handle as a messages.Step, and takes the same way from Partition.Ready to
@@ -42,7 +43,8 @@
 //	actors/coordinator » coordinator.coordinate makes the actor of the group where there is none
 //	actors/coordinator » key.handle             has the group's machine decide
 //	partition/group      Group.commit           checks the member, and returns a record and an answer
-//	actors/coordinator » coordinator.propose    keeps the answer, and asks the replica: partition.AppendRows
+//	actors/coordinator » coordinator.propose    asks the replica to append the record: partition.AppendRows
+//	actors/coordinator   coordinator.park       keeps the answer with that proposal
 //	actors/coordinator » coordinator.settle     gives the answer once the record is committed
 //
 // An OffsetFetch takes the same way to key.handle. Its answer has no record, and so needs proof of leadership:
@@ -54,9 +56,11 @@
 //	partition            Partition.confirmed    answers once a majority has answered the round's heartbeats
 //	actors/coordinator » coordinator.endProof   gives the answers, or NOT_COORDINATOR
 //
-// An election begins where links do. Node 1 leads a partition that sleeps, and its link with node 2 is cut:
+// An election begins where links do. Node 1 leads a partition that sleeps, and its link with node 2 is cut. The first
+// five steps happen on node 2:
 //
 //	actors/link          peer.tick              misses the other node, and says so: link.Down
+//	actors/cluster     » membership.handle      tells the directory: messages.NodeDown
 //	actors/cluster     » directory.handle       makes a view without it
 //	actors/cluster     » partitions.look        has the replicas look at the view
 //	actors/replica     » replica.gone           forgets the leader, and asks for votes in its turn
