@@ -7,6 +7,10 @@
 // where it listens on the loopback, and not to the web pages of other sites (admin_gate.go). Recovery and profiles are
 // only at the Unix socket in the data folder (admin_socket.go).
 //
+// A listener for clients beyond the loopback needs listener.insecure. A link beyond it needs a secret, certificates or
+// link.insecure. Each start warns of what is open (load.go). The data folder is made with mode 0700; a folder that
+// other users can enter is a warning (public.go).
+//
 // # Start, end and failures
 //
 // Start makes sure that the node's ports are free (ports.go), and reads its certificates, before it touches the data

@@ -39,6 +39,9 @@
 //   - The two greetings: node ids, feature levels and cluster ids.
 //   - Options.Admit, by which the owner refuses an older copy of a folder, or a process that was reverted.
 //
+// The caller's side is Links.greet (dial.go). Package actors/cluster explains marks, and has the owner's part:
+// Admission.Admit and Admission.Introduce. supervisor/links.go connects these with Options.Admit and Options.Knows.
+//
 // A node whose greeting is refused is told why, and both nodes log it, once a minute.
 //
 // # Why not gRPC

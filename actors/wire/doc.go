@@ -11,5 +11,7 @@
 // Messages have their kinds in one table (kinds), and so has every body, value and answer in them (values). Record
 // batches are not copied on the way: they go out from where they are, and come in as parts of what was read.
 //
+// A question without a reply address is refused, except a Produce with acks=0.
+//
 // It imports actors/messages and what lies below it.
 package wire
