@@ -60,6 +60,9 @@
 //	connection ──► session     session.Arrived, session.Closed; sessions ──► session: that the node drains
 //	all of them ──► who asked  Reply
 //
+// Members and Configure are messages, though a replica can look at the view. Its parent derives them from the metadata,
+// once for each partition and each topic, and sends them only to the replicas for which they have changed.
+//
 // An actor on another node is sent to like one here: its PID has the node's id as the address, and a link encodes the
 // message (wire.Codec). What reaches nobody, because the node is not there or too much waits for it, is answered as
 // if the actor had ended; raft repeats what it loses.

@@ -3,7 +3,7 @@
 // directory.
 //
 //	session, coordinator ── messages.Question ──► replica ── partition.Write ──► store
-//	                     ◄── messages.Reply ──────────        ◄── stored ─────────── (one per write, after its sync)
+//	                     ◄── messages.Reply ──────────        ◄── replica.written ── (one per write, after its sync)
 //
 // The actor is batching: it hands its whole backlog to the partition, takes one set of effects, and carries them out in
 // an order that matters: index rows, writes, committed records, leadership, answers. It never blocks. Loading, reading
@@ -11,7 +11,8 @@
 // actor.
 //
 // Records that have left the memory are read by the node's Reader. The replica tells a session where they are, and has
-// no part in the rest, unless they are gone by the time at which the store is read.
+// no part in the rest, unless they are gone by the time at which the store is read. A session on another node sends
+// messages.ReadCold to the replica, which hands it to the Reader.
 //
 // A replica that panics is made again from its log. Waiting clients are told to try again: whether a write
 // survived is known only after the log is read. Store.Load waits for everything that was handed in before, and what the
