@@ -10,9 +10,9 @@ import (
 	"troupe/partition/metadata"
 )
 
-// leaderFor is partition for what only the leader itself answers. A node asks leaders on other nodes, which are actors
-// like its own, where clients know one address for all nodes, and where it led the partition itself a moment ago, so
-// that a move of the leader costs clients no more than a hop. Otherwise the client is told to go to the leader.
+// leaderFor returns the leader of a partition, if this node may ask it. A node asks leaders on other nodes, which are
+// actors like its own, where clients know one address for all nodes, and where it led the partition itself a moment
+// ago, so that a move of the leader costs clients no more than a hop. Otherwise the client is told to go to the leader.
 //
 // That hop is for clients without KIP-951, which wait for their next metadata after a refusal. With franz-go held to
 // Kafka 3.5's versions a move stops a producer for 1.0 to 3.8 s, and for 2.0 to 4.8 s without the hop. With KIP-951 it

@@ -113,7 +113,7 @@ func (r *Request) finish(pieces [][]byte, reason string) {
 }
 
 // ask sends a question to another actor; done is called with the answer. The message is made by build, which is told
-// where the answer goes; nil where that has asked otherwise.
+// where the answer goes. build returns nil where it has sent the question itself.
 func (r *Request) ask(to *actor.PID, build func(messages.ReplyTo) any, done func(value any, err error)) {
 	r.unanswered++
 	r.calls.ask(r, to, build, func(value any, err error) {

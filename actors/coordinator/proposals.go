@@ -21,7 +21,7 @@ type proposal struct {
 func (c *coordinator) propose(m *records) {
 	o := c.ownerOf(m.from)
 	if o == nil {
-		return // and so are its answers
+		return // the machine was replaced: its records are dropped, and park refuses its answers
 	}
 	slot := c.nextSlot()
 	c.proposals = append(c.proposals, &proposal{slot: slot, owner: o})

@@ -23,8 +23,8 @@ type Hello struct {
 	LeastLevel  int32          `json:"least_level"` // the oldest that it can live with
 	// Marks are those of its data folder, with the newest one. A version without marks says none.
 	Marks []uint64 `json:"marks"`
-	// Reading says that it has not read yet what its data folder knows of the cluster. Until it has, it refuses no
-	// probe for that, and nobody can link with it.
+	// Reading says that the node has not yet read its folder's metadata. Until then it answers probes, and links with
+	// no node.
 	Reading bool `json:"reading,omitempty"`
 	// Controller is the node that leads the cluster's metadata, as far as this one knows, and ControllerAddress its
 	// link.

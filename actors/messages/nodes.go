@@ -101,8 +101,8 @@ type (
 // DiskFull tells the directory whether the disk of its node is full.
 type DiskFull struct{ Full bool }
 
-// Look asks a replica to look at the cluster once more (topology.View): which nodes are there, whose disks are full, or
-// on which replicas of its partition have failed for good.
+// Look asks a replica to look at the cluster once more (topology.View): which nodes are there, whose disks are full,
+// and which replicas of its partition are out of service.
 type Look struct{}
 
 // NodesUp tells the directory which of the other nodes are there, no others: something may have been lost that was said
