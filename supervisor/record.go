@@ -31,7 +31,7 @@
 //
 //	actors/api           fetching.ask           asks the leaders of all its partitions at once: partition.Fetch
 //	partition          » Partition.read         batches below the high watermark, or what to read from the store
-//	actors/api         » fetching.look          waits for more where there is less than min.bytes
+//	actors/api         » fetching.maybePick     waits for more where there is less than min.bytes
 //	actors/api           fetching.pick          takes what the limits allow, in the order of the partitions
 //	actors/replica     » Reader.Read            reads from the store what is not in memory
 //	actors/api         » fetching.finish        puts the response together; the batches are sent as they are stored
@@ -59,11 +59,11 @@
 // An election begins where links do. Node 1 leads a partition that sleeps, and its link with node 2 is cut. The first
 // five steps happen on node 2:
 //
-//	actors/link          peer.tick              misses the other node, and says so: link.Down
-//	actors/cluster     » membership.handle      tells the directory: messages.NodeDown
-//	actors/cluster     » directory.handle       makes a view without it
-//	actors/cluster     » partitions.look        has the replicas look at the view
-//	actors/replica     » replica.gone           forgets the leader, and asks for votes in its turn
-//	partition          » Partition.wakeLeader   on node 3: does not vote, as node 1 is there, and wakes the leader
-//	partition          » Partition.Step         on node 1: sends heartbeats again, and hears of a later term, if any
+//	actors/link          peer.tick                 misses the other node, and says so: link.Down
+//	actors/cluster     » membership.handle         tells the directory: messages.NodeDown
+//	actors/cluster     » directory.handle          makes a view without it
+//	actors/cluster     » partitions.notifyReplicas has the replicas look at the view
+//	actors/replica     » replica.gone              forgets the leader, and asks for votes in its turn
+//	partition          » Partition.wakeLeader      on node 3: does not vote, as node 1 is there, and wakes the leader
+//	partition          » Partition.Step            on node 1: sends heartbeats again, and hears of any later term
 package supervisor

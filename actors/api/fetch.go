@@ -32,7 +32,7 @@ func fetch(r *Request) {
 	}
 	r.hurry = func() {
 		q.MaxWaitMillis = 0
-		f.look()
+		f.maybePick()
 	}
 	f.bytesMax = min(int(q.MaxBytes), r.env.FetchBytesMax)
 	f.resolve()
@@ -101,7 +101,7 @@ func (f *fetching) ask() {
 			f.query(p, p.offset, wait)
 		}
 	}
-	f.look()
+	f.maybePick()
 }
 
 // query asks one partition from an offset on.
@@ -142,13 +142,13 @@ func (f *fetching) heard(p *fetchPart, answer *partition.Fetched, err error) {
 		}
 		p.answer = &all
 	}
-	f.look()
+	f.maybePick()
 }
 
-// look ends the first phase where there is enough to answer, or nothing to wait for. An error of a partition is told at
-// once. An unknown partition does not end the wait for the others, as in Kafka: a client that asks for it again and
-// again would never wait.
-func (f *fetching) look() {
+// maybePick ends the first phase where there is enough to answer, or nothing to wait for. An error of a partition is
+// told at once. An unknown partition does not end the wait for the others, as in Kafka: a client that asks for it again
+// and again would never wait.
+func (f *fetching) maybePick() {
 	if f.picked || f.unheard > 0 {
 		return
 	}

@@ -103,7 +103,7 @@ func (p *partitions) Receive(ctx actor.Context) {
 	case *actors.Task:
 		m.Run(p)
 	case *viewChanged:
-		p.look(ctx)
+		p.notifyReplicas(ctx)
 		p.quorum(ctx)
 		if v := p.router.View(); v.Image != p.followed || p.departing || p.beginners.mayGoOn(v) {
 			p.reconcile(ctx)
@@ -189,9 +189,9 @@ func (p *partitions) list(then func([]kafka.PartitionNumber)) {
 	})
 }
 
-// look has the replicas look at the view for which something has changed since the last time: what has become of other
-// nodes concerns all of them, and one that has failed for good its partition.
-func (p *partitions) look(ctx actor.Context) {
+// notifyReplicas sends Look to the replicas for which the view has changed since the last time: what has become of
+// other nodes concerns all of them, and one that has failed for good its partition.
+func (p *partitions) notifyReplicas(ctx actor.Context) {
 	was, view := p.seen, p.router.View()
 	p.seen = view.Nodes
 	gone, came := view.NodesSince(&was)
