@@ -111,11 +111,12 @@ type coordinator struct {
 	proposals []*proposal
 	proof     proof
 	gathers   map[uint64]*gather
-	slots     *uint64 // the newest slot or ticket, of all incarnations: an answer to an earlier one is none to this one
-	epoch     uint64  // of the machine that was made last
-	round     uint64  // of looks at all keys: a slot; an earlier one does not go on
-	sweeping  bool    // it is under way
-	deleted   int     // partitions that were gone when it began
+	// slots is the newest slot or ticket, of all incarnations: an answer to an earlier one is none to this one.
+	slots         *uint64
+	machineNumber uint64 // of the machine that was made last
+	round         uint64 // of looks at all keys: a slot; an earlier one does not go on
+	sweeping      bool   // it is under way
+	deleted       int    // partitions that were gone when it began
 
 	sinceBytes, sinceRecords int
 	snapshotDue              bool // as soon as the rows are there
@@ -137,8 +138,8 @@ func (a *answer) Undelivered() (*actor.PID, any) {
 
 // A machineID names one machine of a key. What an earlier one says is not heard.
 type machineID struct {
-	key   string
-	epoch uint64
+	key           string
+	machineNumber uint64
 }
 
 // What a coordinator says to itself and hears from its children.

@@ -27,11 +27,11 @@ type key struct {
 	coordinator *actor.PID
 	key         string
 
-	machine partition.Machine                     // nil until the rows are there
-	epoch   uint64                                // of the machine
-	queue   []*request                            // what came before
-	open    map[partition.Ticket]messages.ReplyTo // who asked, and has no answer yet
-	newest  partition.Ticket                      // of the requests
+	machine       partition.Machine                     // nil until the rows are there
+	machineNumber uint64                                // as the coordinator has given it
+	queue         []*request                            // what came before
+	open          map[partition.Ticket]messages.ReplyTo // who asked, and has no answer yet
+	newest        partition.Ticket                      // of the requests
 
 	asks     map[uint64]*ask // by the slot of the answer
 	lastSlot uint64
@@ -44,9 +44,9 @@ type key struct {
 // What a key hears from its coordinator.
 type (
 	rows struct {
-		list   []record.KeyValue
-		epoch  uint64
-		newest partition.Ticket // of the requests that came before
+		list          []record.KeyValue
+		machineNumber uint64
+		newest        partition.Ticket // of the requests that came before
 	}
 	forget struct{}
 )
@@ -76,7 +76,7 @@ func (k *key) Receive(ctx actor.Context) {
 		if k.machine != nil {
 			k.dismiss() // who waits for it would wait for ever
 		}
-		k.epoch, k.newest = m.epoch, m.newest
+		k.machineNumber, k.newest = m.machineNumber, m.newest
 		k.restore(m.list)
 	case *forget:
 		k.dismiss()
@@ -151,7 +151,7 @@ func (k *key) metadataChanged() {
 // emit hands an outcome to the coordinator, but for answers that may leave at once, and looks at when the machine wants
 // to be called again.
 func (k *key) emit(out partition.Outcome) {
-	me := machineID{k.key, k.epoch}
+	me := machineID{k.key, k.machineNumber}
 	if len(out.Records) > 0 {
 		k.send(&records{me, out.Records})
 	}
@@ -226,7 +226,7 @@ func (k *key) retireLater() {
 func (k *key) retire() {
 	k.retiring = false
 	if k.isIdle() {
-		k.send(&retire{machineID{k.key, k.epoch}, k.newest})
+		k.send(&retire{machineID{k.key, k.machineNumber}, k.newest})
 		k.retireLater() // in case the coordinator can't let it go yet
 	}
 }

@@ -18,16 +18,16 @@ import (
 
 // An owner is a key with its rows, and its actor where it has one.
 type owner struct {
-	key      string
-	rows     map[string][]byte
-	child    *actor.PID
-	ending   bool             // its actor was told to stop
-	failed   bool             // its actor has panicked too often: there is none any more
-	newest   partition.Ticket // of the requests
-	waiting  []*request       // for the next actor, while this one ends
-	inFlight int              // of its proposals
-	epoch    uint64           // of its machine
-	wants    bool             // its actor waits for the rows
+	key           string
+	rows          map[string][]byte
+	child         *actor.PID
+	ending        bool             // its actor was told to stop
+	failed        bool             // its actor has panicked too often: there is none any more
+	newest        partition.Ticket // of the requests
+	waiting       []*request       // for the next actor, while this one ends
+	inFlight      int              // of its proposals
+	machineNumber uint64           // 0 while it has no machine
+	wants         bool             // its actor waits for the rows
 	// overlooked says that a sweep came while the key's actor was ending. The key is looked at when that has ended.
 	overlooked bool
 }
@@ -93,7 +93,7 @@ func (c *coordinator) ask(o *owner, m *messages.Coordinate) {
 func (c *coordinator) stopChild(o *owner) {
 	if o.child != nil && !o.ending {
 		c.ctx.Stop(o.child)
-		o.ending, o.wants, o.epoch = true, false, 0
+		o.ending, o.wants, o.machineNumber = true, false, 0
 	}
 	c.forgetIfEmpty(o)
 }
@@ -107,7 +107,7 @@ func (c *coordinator) ended(who *actor.PID) {
 	}
 	delete(c.children, who.Id)
 	o.failed = !o.ending
-	o.child, o.ending, o.wants, o.epoch = nil, false, false, 0
+	o.child, o.ending, o.wants, o.machineNumber = nil, false, false, 0
 	if o.failed || c.stopping {
 		return
 	}
@@ -148,9 +148,9 @@ func (c *coordinator) wantRows(m *wantRows) {
 
 // sendRows gives a child the rows of its key. A child that wants them is there, and was not told to stop.
 func (c *coordinator) sendRows(o *owner) {
-	c.epoch++
-	o.wants, o.epoch = false, c.epoch
-	c.send(o.child, &rows{sortedRows(o.rows), o.epoch, o.newest})
+	c.machineNumber++
+	o.wants, o.machineNumber = false, c.machineNumber
+	c.send(o.child, &rows{sortedRows(o.rows), o.machineNumber, o.newest})
 }
 
 func sortedRows(m map[string][]byte) []record.KeyValue {

@@ -50,7 +50,7 @@ func (c *coordinator) park(a answer) {
 
 // ownerOf returns the key of a machine; nil where another one has taken its place, or the replica does not lead.
 func (c *coordinator) ownerOf(m machineID) *owner {
-	if o := c.keys[m.key]; c.leads != 0 && o != nil && o.epoch == m.epoch {
+	if o := c.keys[m.key]; c.leads != 0 && o != nil && o.machineNumber == m.machineNumber {
 		return o
 	}
 	return nil
@@ -84,7 +84,7 @@ func (c *coordinator) settle(p *proposal, err error) {
 		)
 		c.refuse(p.parked, c.o.NotServing)
 		if o.child != nil {
-			o.epoch = 0 // what its machine has in mind never happened
+			o.machineNumber = 0 // what its machine has in mind never happened
 			c.send(o.child, &forget{})
 		}
 	} else {
