@@ -60,10 +60,10 @@ func resignedFields(c *coder, m *messages.Resigned) {
 	natural(c, &m.Leader)
 }
 
-// What a raft message may or may not have. Absent and zero are not the same to raft.
+// What a raft message may or may not have. Absent and zero are not the same to raft. The lowest eight bits are for
+// its numbers, one for each.
 const (
-	hasNumbers = 1<<8 - 1 // a bit for each
-	hasType    = 1 << (iota + 7)
+	hasType = 1 << (iota + 8)
 	hasReject
 	rejects
 	hasSnapshot
