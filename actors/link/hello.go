@@ -154,6 +154,8 @@ func checkHellos(mine, theirs Hello, probe bool) error {
 		return nil
 	case theirs.Node == mine.Node:
 		return refuse("node %d does not link with itself; is its address that of another node, too?", mine.Node)
+	case theirs.Address == "": // it would equal the address of a node that is not known, and pass for a peer
+		return refuse("node %d greets without the address of its link", theirs.Node)
 	case theirs.Cluster == "":
 		return refuseForNow("node %d at %s belongs to no cluster yet", theirs.Node, theirs.Address)
 	case mine.Cluster == "":

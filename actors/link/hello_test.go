@@ -62,6 +62,7 @@ func TestWhoFits(t *testing.T) {
 		},
 		{"another cluster", func(h *Hello) { h.Cluster = "d" }, "belongs to cluster d", "belongs to cluster d"},
 		{"one without a cluster", func(h *Hello) { h.Cluster = "" }, "no cluster yet", ""},
+		{"one without an address", func(h *Hello) { h.Address = "" }, "without the address", ""},
 		{"its own id", func(h *Hello) { h.Node = 1 }, "is taken", "is taken"},
 		{
 			"an id that no node has", func(h *Hello) { h.Node = 0 }, "the ids of nodes begin with 1",
