@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/asynkron/protoactor-go/actor"
 )
@@ -65,6 +66,20 @@ func TestMessagesArriveInOrder(t *testing.T) {
 			}
 		})
 	}
+}
+
+// An actor may be idle for long, and its last message may be a request of megabytes.
+func TestIdleActorKeepsNoMessage(t *testing.T) {
+	s, st := simulated(1, nil)
+	pid := spawn(t, s, Kind{Name: "k"}, "a", func(actor.Context) {})
+	message := new([1 << 10]byte)
+	kept := weak.Make(message)
+	s.Root().Send(pid, message)
+	settle(st)
+	if runtime.GC(); kept.Value() != nil {
+		t.Error("the handled message is still in memory")
+	}
+	runtime.KeepAlive(s)
 }
 
 // Of a backlog in which one message panics, only that one is lost, and whoever waits for it is told.

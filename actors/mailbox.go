@@ -122,6 +122,7 @@ func (m *mailbox) step() bool {
 	}
 	ended := isClosed(m.node.ended)
 	if m.suspended && !ended || m.batch.Len() == 0 && len(m.queue) == 0 {
+		clear(m.batch.messages[:m.batch.next]) // the next message, and with it swap, may be long in coming
 		m.scheduled = false
 		m.mu.Unlock()
 		return false

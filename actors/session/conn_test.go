@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -63,6 +64,24 @@ func TestLateAnswer(t *testing.T) {
 	if answers, requests := l.answers().Used(), l.requests.Used(); answers != 0 || requests != 0 {
 		t.Errorf("%d bytes of answers and %d of requests are taken by nobody", answers, requests)
 	}
+}
+
+// The credits of a written answer are given back, so the writer must not keep the answer while it waits for the next.
+func TestIdleWriterKeepsNoAnswer(t *testing.T) {
+	l := testListener(t)
+	client, server := net.Pipe()
+	defer client.Close()
+	defer server.Close()
+	synctest.Test(t, func(t *testing.T) {
+		c := newConn(l, server)
+		written := []answer{{pieces: [][]byte{make([]byte, 50)}}}
+		go c.take(written)
+		synctest.Wait()
+		if written[0].pieces != nil {
+			t.Error("the waiting writer keeps the written answer")
+		}
+		c.Send(&api.Request{API: &api.API{Key: kmsg.Metadata}}, nil) // ends the wait
+	})
 }
 
 // Requests that wait for other clients take memory together. Beyond that large ones wait no more, and a connection's

@@ -40,10 +40,10 @@ func (c *conn) take(written []answer) []answer {
 	if len(written) > 0 {
 		c.changed.Broadcast()
 	}
+	clear(written) // before the wait: no credits count these answers any more
 	for len(c.out) == 0 && !c.closing {
 		c.changed.Wait()
 	}
-	clear(written)
 	c.nothingToWrite()
 	batch := c.out
 	c.out = written[:0]
