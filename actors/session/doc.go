@@ -16,12 +16,16 @@
 //	requests   what a whole request takes until it is answered, or waits for other clients; that is known before it is
 //	           decoded (api.Request.Weight)
 //	waiting    what a request takes while it waits for records, or for other members of its group
-//	answers    what is read from the store for an answer, until it is written
+//	answers    what is read from the store for an answer, and every finished answer until it is written
 //
 // A request that waits for one stage holds nothing of that stage or a later one, so that requests can't deadlock. The
 // first three have half of queued.max.request.bytes each, and waiting has all of it; the limit of answers comes with
 // api.Env. No request waits for waiting credits: without them a fetch is answered at once with what there is, unless it
 // is small and its connection has few others.
+//
+// Only a read from the store waits for answer credits. Any other answer is made at once and takes its credits
+// afterwards, even beyond the limit. So the limit does not bound answers that clients do not read: only the limits of
+// each connection do, and the cutting of stalled connections.
 //
 // A small request, of at most 64 KiB that name no more than about a thousand things, waits for no other connection. To
 // read it takes no credits. While there are none for requests, each connection may still have one small request served,
