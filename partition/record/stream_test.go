@@ -292,10 +292,21 @@ func TestFieldsOfMoreThanFiveBytes(t *testing.T) {
 func TestUnpackedBytesAreCounted(t *testing.T) {
 	const size = largeBytes + 1<<20
 	large := build(t, Builder{Codec: Zstd}, Record{Timestamp: now, Value: make([]byte, size)})
-	for want, b := range map[int]Batch{
-		size: large, 4 << 20: repack(large, LZ4, make([]byte, 20_000)),
-		lz4RatioMax * HeaderSize: repack(bytes.Clone(large), LZ4, nil),
+	// One block of 128 KiB of one byte, and a wrong checksum: the decoder unpacks the block and gives nothing of it.
+	brokenZstd := []byte{0x28, 0xb5, 0x2f, 0xfd, 0x04, 14 << 3, 0x03, 0x00, 0x10, 0, 1, 2, 3, 4}
+	const refused = 256 << 10
+	for _, c := range []struct {
+		want int
+		b    Batch
+	}{
+		{size, large},
+		{refused + 4<<20, repack(large, LZ4, make([]byte, 20_000))},
+		{refused + lz4RatioMax*HeaderSize, repack(bytes.Clone(large), LZ4, nil)},
+		{refused, repack(large, Zstd, brokenZstd)},
+		{refused, repack(large, Gzip, []byte("no gzip"))},
+		{refused, repack(large, Snappy, []byte("no snappy"))},
 	} {
+		want, b := c.want, c.b
 		limits := wide(64 << 20)
 		limits.UnpackedBytesLeft = new(100 << 20)
 		_, err := Validate(b, limits, now)

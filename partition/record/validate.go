@@ -133,8 +133,8 @@ func checkRecords(b Batch, limits Limits, now int64) error {
 	})
 	if isCounted {
 		*left -= int(unpacked)
-		if err != nil && b.Codec() == LZ4 { // it has unpacked a whole block before the first record is read
-			*left -= min(int(lz4.Block4Mb), lz4RatioMax*len(b))
+		if err != nil {
+			*left -= unpackedAhead(b)
 		}
 	}
 	if err != nil {
@@ -144,6 +144,17 @@ func checkRecords(b Batch, limits Limits, now int64) error {
 		b.stampCreateTime(newest)
 	}
 	return nil
+}
+
+// unpackedAhead is what a refused batch costs beyond the bytes that were read of it: a codec unpacks a whole block
+// before it gives a byte, and gives none of a broken block. Two of zstd's blocks cover every codec (a wide window is
+// tried twice) but for the larger blocks of LZ4. Those of snappy are at most snappyRatioMax times what was sent.
+func unpackedAhead(b Batch) int {
+	const anyCodec = 2 * 128 << 10
+	if b.Codec() == LZ4 {
+		return anyCodec + min(int(lz4.Block4Mb), lz4RatioMax*len(b))
+	}
+	return anyCodec
 }
 
 // checkBody returns the largest timestamp of the records.
