@@ -43,11 +43,12 @@ var (
 	alone sync.Mutex
 )
 
-// turns are how many may do something at once.
+// turns are how many may do something at once. A turn that is given back belongs to the longest waiter from then
+// on, so the giver can't take it again before the waiter runs.
 type turns struct {
 	mu   sync.Mutex
 	free sync.Cond
-	left int
+	left int // below zero, how many wait
 }
 
 func newTurns(n int) *turns {
@@ -59,10 +60,9 @@ func newTurns(n int) *turns {
 func (t *turns) take() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for t.left == 0 {
-		t.free.Wait()
+	if t.left--; t.left < 0 {
+		t.free.Wait() // no loop: only the Signal of give ends the wait, and hands over the turn
 	}
-	t.left--
 }
 
 func (t *turns) give() {

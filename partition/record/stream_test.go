@@ -6,7 +6,9 @@ import (
 	"errors"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
@@ -314,4 +316,27 @@ func TestUnpackedBytesAreCounted(t *testing.T) {
 			t.Errorf("%s (%v) costs %d bytes, want %d", b.Codec(), err, cost, want)
 		}
 	}
+}
+
+// A request with many batches gives its turn and asks for the next at once. It must not overtake a waiting request.
+func TestTurnGoesToTheWaiter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		turns := newTurns(1)
+		turns.take()
+		var order []int // guarded by the turn
+		for i := range 3 {
+			go func() {
+				turns.take()
+				order = append(order, i)
+				turns.give()
+			}()
+			synctest.Wait()
+		}
+		turns.give()
+		turns.take()
+		if !slices.Equal(order, []int{0, 1, 2}) {
+			t.Errorf("of three waiters %v had their turn before the giver had its next", order)
+		}
+		turns.give()
+	})
 }
