@@ -78,11 +78,12 @@ func entriesOf(r *Request, q *kmsg.DescribeConfigsRequestResource) ([]config.Ent
 	}
 }
 
-// checkBrokerID tells whether a resource's name is the id of this node, whose settings nobody else knows.
+// checkBrokerID tells whether a resource's name is the id of this node, whose settings nobody else knows. Unlike
+// Kafka it refuses "01" and "+1": with such names one request could ask for all settings thousands of times.
 func checkBrokerID(r *Request, name, or string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
-	if err != nil {
-		return kafka.Errorf(kerr.InvalidRequest, "Broker id must be an integer, but it is: %s", name)
+	if err != nil || name != strconv.FormatInt(id, 10) {
+		return kafka.Errorf(kerr.InvalidRequest, "Broker id must be an integer, but it is: %.40s", name)
 	}
 	if kafka.BrokerID(id) != r.env.Broker && (r.env.Single == nil || kafka.BrokerID(id) != singleBroker) {
 		return kafka.Errorf(kerr.InvalidRequest, "Unexpected broker id, expected %d%s but received %s", r.env.Broker,

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -53,6 +54,8 @@ func TestDescribeConfigs(t *testing.T) {
 		{kmsg.ConfigResourceTypeTopic, "bad name", nil, kerr.InvalidTopicException.Code, false},
 		{kmsg.ConfigResourceTypeBroker, "1", []string{"node.id"}, 0, true},
 		{kmsg.ConfigResourceTypeBroker, "7", nil, kerr.InvalidRequest.Code, false},
+		{kmsg.ConfigResourceTypeBroker, "01", nil, kerr.InvalidRequest.Code, false}, // a broker has one name
+		{kmsg.ConfigResourceTypeBroker, "+1", nil, kerr.InvalidRequest.Code, false},
 		{kmsg.ConfigResourceTypeBroker, "one", nil, kerr.InvalidRequest.Code, false},
 		{kmsg.ConfigResourceTypeBroker, "", nil, 0, false},
 		{kmsg.ConfigResourceTypeBrokerLogger, "1", nil, 0, false},
@@ -66,6 +69,11 @@ func TestDescribeConfigs(t *testing.T) {
 	} {
 		if a := describe(c.kind, c.name, c.settings); a.ErrorCode != c.want || len(a.Configs) > 0 != c.some {
 			t.Errorf("%v %q: %+v", c.kind, c.name, a)
+		}
+	}
+	for _, long := range []string{strings.Repeat("0", 1000) + "7", strings.Repeat("x", 1000)} {
+		if words := *describe(kmsg.ConfigResourceTypeBroker, long, nil).ErrorMessage; len(words) > 100 {
+			t.Errorf("the error repeats a long name: it has %d bytes", len(words))
 		}
 	}
 }
