@@ -1,14 +1,21 @@
 package partition
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"troupe/partition/kafka"
 )
 
-// getsRecords tells whether a follower can keep up: its leader is there, and its disk has room. Otherwise its high
-// watermark would get older without a bound, and no error would send its readers elsewhere.
-func (p *Partition) getsRecords() bool { return p.live[p.replica.Leader()] && !p.full[p.o.RaftID] }
+// getsRecords tells whether a follower can keep up: it is in the configuration, its leader is there, and its disk has
+// room. Otherwise its high watermark would get older without a bound, and no error would send its readers elsewhere.
+// An outgoing voter does not count, because it may never hear that the change has ended.
+func (p *Partition) getsRecords() bool {
+	c, id := &p.state.configuration, p.o.RaftID
+	isMember := slices.Contains(c.Voters, id) || slices.Contains(c.Learners, id)
+	return isMember && p.live[p.replica.Leader()] && !p.full[id]
+}
 
 // fetchHere answers a reader on a replica that does not lead (KIP-392). What lies below its high watermark can't
 // change. What would be wrong if it lags behind, that an offset or an epoch is beyond the log, it does not say:

@@ -79,7 +79,11 @@ func TestFetchFromFollowerThatFallsBehind(t *testing.T) {
 	for name, happen := range map[string]func(*Partition){
 		"its leader is cut off": func(p *Partition) { p.SetLive([]uint64{3}) },
 		"it has no leader":      (*Partition).ForgetLeader,
-		"its disk is full":      func(p *Partition) { p.SetFull([]uint64{2}) },
+		"it was removed":        func(p *Partition) { p.state.configuration.Voters = []uint64{1, 3} },
+		"it is being removed": func(p *Partition) {
+			p.state.configuration.Voters, p.state.configuration.Outgoing = []uint64{1, 3}, []uint64{1, 2, 3}
+		},
+		"its disk is full": func(p *Partition) { p.SetFull([]uint64{2}) },
 	} {
 		p := follower4(t)
 		happen(p)
@@ -88,6 +92,16 @@ func TestFetchFromFollowerThatFallsBehind(t *testing.T) {
 		if r := p.out.Replies[0]; !errors.Is(r.Err, kerr.NotLeaderForPartition) {
 			t.Errorf("%s: it answers %+v, %v", name, r.Response, r.Err)
 		}
+	}
+}
+
+// A learner gets records as a voter does.
+func TestFetchFromLearner(t *testing.T) {
+	p := follower4(t)
+	p.state.configuration.Voters, p.state.configuration.Learners = []uint64{1, 3}, []uint64{2}
+	p.Ask(time.Time{}, &Fetch{Offset: 20, LeaderEpoch: 4, LastFetchedEpoch: -1, AnyReplica: true}, 1)
+	if err := p.out.Replies[0].Err; err != nil {
+		t.Error(err)
 	}
 }
 
