@@ -51,6 +51,10 @@ func TestRecoveredWithAnEarlierReplica(t *testing.T) {
 		}
 
 		moveTo(5, 4)
+		out, err = earlier.tree.Operator(earlier.admission).Recover(t.Context(), nil, true)
+		if err != nil || len(out.Failed) != 1 || !strings.Contains(out.Failed[0].Reason, "went on without") {
+			t.Fatalf("the recovery of all partitions, which must not take an older log, comes to %+v, %v", out, err)
+		}
 		out, err = earlier.tree.Operator(earlier.admission).Recover(t.Context(), []string{"moved"}, false)
 		if err != nil || len(out.Failed) > 0 || out.Recovered[0].LogEnd != 1 {
 			t.Fatalf("the recovery comes to %+v, %v", out, err)
