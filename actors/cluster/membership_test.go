@@ -230,7 +230,7 @@ func TestLinkWithAnEarlierProcess(t *testing.T) {
 // A node that nobody expects is a warning with its address, once, where whoever reaches the link can be a node.
 func TestStrangerIsAWarning(t *testing.T) {
 	const address = "10.0.0.9:9641"
-	for _, open := range []bool{true, false} {
+	for _, c := range []struct{ open, atSeed bool }{{true, false}, {false, false}, {true, true}} {
 		st := actors.NewStepper(1, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
 		said := 0
 		system := actors.NewSystem(actors.Options{Address: "1", Incarnation: 1, Stepper: st, Rand: st.Rand(),
@@ -245,7 +245,11 @@ func TestStrangerIsAWarning(t *testing.T) {
 		net := &probedNetwork{system: system, answer: link.Met{Err: errors.New("connection refused")}}
 		nobody := spawn(t, system, "nobody", actor.ReceiveFunc(func(actor.Context) {}))
 		p := memberOne(system, net, nobody, "10.0.0.1:9640")
-		p.linksOpen = open
+		p.linksOpen = c.open
+		if c.atSeed { // the stranger claims the address of a seed at which another node has answered
+			p.seeds = []string{address}
+			net.answer = link.Met{Hello: link.Hello{Cluster: "mine", Node: 2, Store: "b", Address: address}}
+		}
 		own := record.KeyValue{Key: []byte("broker/1"), Value: []byte(`{"store":"a","link":"10.0.0.1:9640"}`)}
 		view, err := p.router.View().WithMetadata([]record.KeyValue{own}, true, 1)
 		if err != nil {
@@ -256,6 +260,9 @@ func TestStrangerIsAWarning(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if c.atSeed && !st.Run(func() bool { return net.peers[2] == address }, 10_000) {
+			t.Fatalf("the seed is not met: the peers are %v", net.peers)
+		}
 		for range 2 {
 			system.Root().Send(pid, &link.Met{
 				Address: address, Hello: link.Hello{Cluster: "mine", Node: 9, Store: "x", Address: address},
@@ -265,8 +272,8 @@ func TestStrangerIsAWarning(t *testing.T) {
 			t.Fatalf("the peers are %v", net.peers)
 		}
 		st.Run(func() bool { return false }, 100)
-		if want := map[bool]int{true: 1}[open]; said != want {
-			t.Errorf("open to everybody: %v; it warns %d times, want %d", open, said, want)
+		if want := map[bool]int{true: 1}[c.open]; said != want {
+			t.Errorf("%+v: it warns %d times, want %d", c, said, want)
 		}
 	}
 }
