@@ -182,7 +182,9 @@ func TestRequestThatUnpacksToMuch(t *testing.T) {
 	}
 	batches := slices.Repeat([]kmsg.ProduceRequestTopicPartition{{Records: bomb}}, 25)
 	batches = append(batches, kmsg.ProduceRequestTopicPartition{Records: batch(t, 0, 1, 10)})
-	q := &kmsg.ProduceRequest{Version: 9, Topics: []kmsg.ProduceRequestTopic{{Topic: "orders", Partitions: batches}}}
+	q := &kmsg.ProduceRequest{Version: 9, Topics: []kmsg.ProduceRequestTopic{ // neither entry reaches the bound alone
+		{Topic: "orders", Partitions: batches[:13]}, {Topic: "orders", Partitions: batches[13:]},
+	}}
 	r, err := newBench(t, nil).decode(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)[4:])
 	if err != nil {
 		t.Fatal(err)
