@@ -1,6 +1,8 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/actors"
@@ -38,7 +40,8 @@ func (p *fetchPart) useLocalReplica(r *Request, q *kmsg.FetchRequest) bool {
 }
 
 // preferredReplica returns the node that a client in a rack should rather read from than from this one, which leads:
-// one in its rack whose replica is in sync. One with a full disk would send the client back.
+// one in its rack whose replica is in sync. One with a full disk would send the client back, and so would one that a
+// reassignment takes away, once that has begun to change the voters.
 func (r *Request) preferredReplica(t *metadata.Topic, l messages.Leader, rack string, index int32) kafka.BrokerID {
 	if !r.mayReadNearest(t, rack) || l.Broker != r.env.Broker {
 		return kafka.NoBroker
@@ -47,10 +50,11 @@ func (r *Request) preferredReplica(t *metadata.Topic, l messages.Leader, rack st
 		return kafka.NoBroker
 	}
 	var there []kafka.BrokerID
-	for _, id := range l.InSync {
-		b := r.image().Broker(id)
-		if b != nil && b.Rack == rack && !b.Fenced && r.view.IsLive(id) && !r.view.IsFull(id) {
-			there = append(there, id)
+	for _, replica := range t.Partitions[index].Wish() {
+		b := r.image().Broker(replica.Broker)
+		if b != nil && b.Rack == rack && !b.Fenced && slices.Contains(l.InSync, b.ID) &&
+			r.view.IsLive(b.ID) && !r.view.IsFull(b.ID) {
+			there = append(there, b.ID)
 		}
 	}
 	if len(there) == 0 {
