@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A broker that sends clients to an address that can't be reached is no riddle: each command names the address, and the
@@ -71,6 +72,13 @@ func TestAddressOfAnotherCluster(t *testing.T) {
 	first.named = append(first.named, first.address)
 	if err := (&broker{c: &console{err: io.Discard}}).checkNamed(t.Context(), first); err == nil {
 		t.Error("the other cluster is not noticed beside a node that has the right address")
+	}
+	// A node that is fenced is named only to those who ask all nodes.
+	nodes := &clusterNodes{known: &kmsg.DescribeClusterResponse{ClusterID: "ours"}, each: map[string]*kgo.Client{}}
+	defer nodes.Close()
+	if _, err := nodes.askNode(t.Context(), other.kafka, time.Minute); err == nil ||
+		!strings.Contains(err.Error(), "and not cluster ours") {
+		t.Errorf("another cluster is asked as a node: %v", err)
 	}
 }
 
