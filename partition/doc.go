@@ -2,7 +2,7 @@
 // answered when. It is a state machine: messages and the time go in, effects come out.
 //
 //	Ask(Produce, Fetch, ListOffsets, …) ──► Partition ──► Ready: Effects
-//	Written, Step, Tick, Retain         ──►              writes for the store, messages for replicas, answers, index
+//	Written, Step, Tick, Retain         ──►              writes for the store, messages for replicas, answers
 //	SetLive, Want, …                    ──►
 //
 // Raft's log is the partition's log: an entry is a record batch, in the bytes in which the client sent it, or a command
@@ -28,8 +28,8 @@
 // an example of one that needs proof of leadership. What else it takes is told by actors/messages.
 //
 // The package also declares what it needs of its surroundings: Store, what keeps partitions on disk
-// (partition/logstore), and Machine, the state machine of one key of an internal partition (partition/controller,
-// partition/group; partition/machinetest is a small example).
+// (partition/logstore) as a Log, a Reader and a Cache, and Machine, the state machine of one key of an internal
+// partition (partition/controller, partition/group; partition/machinetest is a small example).
 //
 // # Non-obvious
 //

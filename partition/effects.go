@@ -25,8 +25,8 @@ type Effects struct {
 	Replies []Reply
 	// Lookups are to be done by a reader, which answers the ticket itself.
 	Lookups []Lookup
-	// Update goes to the store; nil where there is nothing to note.
-	Update *Update
+	// Checkpoint, where not nil, is the state after the last applied entry. It goes to the store's Cache.
+	Checkpoint []byte
 	// Applied are the batches that became committed in this turn, for partitions with a machine only.
 	Applied []record.Batch
 	// SnapshotDue asks the machine's owner for a snapshot of the rows, to be handed to Compact.
@@ -79,8 +79,6 @@ func (l *Leadership) equal(o *Leadership) bool {
 type Lookup struct {
 	Ticket    Ticket
 	Partition kafka.PartitionNumber
-	Segment   kafka.Offset // where the search begins, for Store.SeekTimestamp
-	Tail      kafka.Offset // the start of the block that has no index row yet: where to look if no row says better
 	From, To  kafka.Offset
 	Timestamp int64
 	Largest   bool

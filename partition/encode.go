@@ -61,12 +61,11 @@ func (s *state) code(c *coder, format byte, terms *consensus.Terms) {
 		signed(c, &g.maxTimestamp)
 		signed(c, &g.maxTimestampAt)
 	})
-	signed(c, &s.index.segment)
-	signed(c, &s.index.block.Offset)
-	unsigned(c, &s.index.block.Index)
-	unsigned(c, &s.index.bytes)
-	signed(c, &s.index.newest)
-	signed(c, &s.index.indexed)
+	// Earlier versions kept here how far the store's index had come. They get snapshots from this one, and read these
+	// numbers as 'nothing is indexed yet'.
+	for _, unused := range [...]int64{-1, 0, 0, 0, -1, -1} {
+		signed(c, &unused)
+	}
 	ids := slices.Sorted(maps.Keys(s.producers))
 	list(c, &ids, func(id *kafka.ProducerID) {
 		unsigned(c, id)

@@ -84,7 +84,7 @@ func (p *Partition) lookUp(l *Lookup, who Ticket) {
 }
 
 // lookup asks for the first record of [from, upto) with a timestamp at or after ts; it is nil where no segment has one.
-// The segments say in which part of the log it lies, the store's rows in which block, and a reader finds the record.
+// The segments say in which part of the log it lies, the store in which batches, and a reader finds the record.
 func (p *Partition) lookup(ts int64, from, upto kafka.Offset, who Ticket) *Lookup {
 	s := p.state
 	for i := max(0, s.segmentOf(from)); i < len(s.segments); i++ {
@@ -92,13 +92,7 @@ func (p *Partition) lookup(ts int64, from, upto kafka.Offset, who Ticket) *Looku
 		if g.maxTimestamp < ts || s.end(i) <= from {
 			continue
 		}
-		tail := g.base
-		if i == len(s.segments)-1 {
-			tail = s.index.block.Offset
-		}
-		return &Lookup{
-			Ticket: who, Partition: p.o.Number, Segment: g.base, Tail: tail, From: from, To: upto, Timestamp: ts,
-		}
+		return &Lookup{Ticket: who, Partition: p.o.Number, From: max(from, g.base), To: upto, Timestamp: ts}
 	}
 	return nil
 }
@@ -121,8 +115,7 @@ func (p *Partition) lookupOfMax(upto kafka.Offset, who Ticket) *Lookup {
 	switch {
 	case begun >= 0 && s.segments[begun].maxTimestamp >= max(ts, 0):
 		l := &Lookup{
-			Ticket: who, Partition: p.o.Number, Segment: s.segments[begun].base,
-			From: s.logStart, To: min(s.end(begun), upto),
+			Ticket: who, Partition: p.o.Number, From: s.logStart, To: min(s.end(begun), upto),
 			Timestamp: max(ts, 0), Largest: true,
 		}
 		if ts >= 0 {

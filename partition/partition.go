@@ -243,7 +243,6 @@ func (p *Partition) apply(now time.Time, entries []consensus.Entry) {
 		}
 		p.settled(e)
 		p.sinceCheckpoint += int64(len(e.Data))
-		p.indexed(changed)
 		if b := changed.batch; b != nil {
 			p.tail.add(e.Index, b, p.tailBytesMax())
 			p.landed(now, b)
@@ -298,26 +297,10 @@ func (p *Partition) trim() {
 	p.replica.TrimTail(p.state.applied + 1)
 }
 
-func (p *Partition) indexed(changed appliedEntry) {
-	if len(changed.blocks) == 0 && len(changed.times) == 0 {
-		return
-	}
-	u := p.update()
-	u.Blocks = append(u.Blocks, changed.blocks...)
-	u.Times = append(u.Times, changed.times...)
-}
-
-func (p *Partition) update() *Update {
-	if p.out.Update == nil {
-		p.out.Update = &Update{Partition: p.o.Number}
-	}
-	return p.out.Update
-}
-
-// checkpoint adds the state to the turn's update when enough has come together since the last one, or when asked to.
+// checkpoint adds the state to the turn's effects when enough has come together since the last one, or when asked to.
 func (p *Partition) checkpoint(force bool) {
 	if p.unsaved && p.installing == 0 && (force || p.sinceCheckpoint >= checkpointBytes) {
-		p.update().Checkpoint = p.state.encode(p.replica.Terms().Upto(p.state.applied))
+		p.out.Checkpoint = p.state.encode(p.replica.Terms().Upto(p.state.applied))
 		p.unsaved, p.sinceCheckpoint = false, 0
 	}
 }

@@ -173,7 +173,7 @@ func (p *Partition) compact(chunks [][]byte, rows Position) {
 		Snapshot: &Snapshot{
 			Index: index, Term: p.replica.Terms().Of(index), State: s.encode(p.replica.Terms().Upto(s.applied)),
 		},
-		Chunks: chunks, LogStart: s.logStart, Sync: true,
+		Chunks: chunks, Sync: true,
 	}})
 	p.begins = s.begin()
 }

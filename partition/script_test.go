@@ -52,8 +52,6 @@ type harness struct {
 	entries []consensus.Entry // of the store, contiguous from index 1; zero up to a snapshot that came from a leader
 	chunks  [][]byte
 	older   []byte // the checkpoint before the stored one
-	blocks  []Block
-	times   []BlockTime
 	waiting []*LogWrite
 	send    func([]*pb.Message) // where not nil, takes what goes to other replicas
 	ticket  Ticket
@@ -155,7 +153,7 @@ func (h *harness) do(d *datadriven.TestData) {
 		if d.HasArg("keep") {
 			var what string
 			if d.ScanArgs(h.t, "keep", &what); what == "nothing" {
-				h.stored.Checkpoint, h.blocks, h.times = nil, nil, nil
+				h.stored.Checkpoint = nil
 			}
 		}
 		h.start()
@@ -249,7 +247,11 @@ func (h *harness) write(w *LogWrite) {
 	}
 	if w.Snapshot != nil {
 		h.stored.Snapshot, h.chunks = *w.Snapshot, w.Chunks
-		line := fmt.Sprintf("store: the log begins after entry %d, log start %d", w.Snapshot.Index, w.LogStart)
+		s, _, err := decode(w.Snapshot.State)
+		if err != nil {
+			h.t.Fatal(err)
+		}
+		line := fmt.Sprintf("store: the log begins after entry %d, log start %d", w.Snapshot.Index, s.logStart)
 		if w.Reset {
 			line += ", nothing of before is left"
 		}
@@ -294,13 +296,8 @@ func (h *harness) turn() {
 func (h *harness) ready() Effects {
 	e := h.p.Ready(h.now)
 	h.waiting = append(h.waiting, e.Writes...)
-	if e.Update != nil {
-		h.blocks = append(h.blocks, e.Update.Blocks...)
-		h.times = append(h.times, e.Update.Times...)
-		if e.Update.Checkpoint != nil {
-			h.older = h.stored.Checkpoint
-			h.stored.Checkpoint = e.Update.Checkpoint
-		}
+	if e.Checkpoint != nil {
+		h.older, h.stored.Checkpoint = h.stored.Checkpoint, e.Checkpoint
 	}
 	for _, m := range e.Messages {
 		for _, entry := range m.GetEntries() {
@@ -330,8 +327,7 @@ func (h *harness) ready() Effects {
 
 func describeLookup(l Lookup) string {
 	if !l.Largest {
-		return fmt.Sprintf("look up timestamp %d in [%d, %d), segment %d, tail %d",
-			l.Timestamp, l.From, l.To, l.Segment, l.Tail)
+		return fmt.Sprintf("look up timestamp %d in [%d, %d)", l.Timestamp, l.From, l.To)
 	}
 	out := fmt.Sprintf("read [%d, %d) for the largest timestamp from %d on", l.From, l.To, l.Timestamp)
 	if l.Then != nil {
@@ -398,6 +394,5 @@ func (h *harness) state() {
 		}
 		h.say("%s", line)
 	}
-	h.say("%d index rows for offsets, %d for timestamps, %d bytes in memory",
-		len(h.blocks), len(h.times), h.p.tail.bytes)
+	h.say("%d bytes in memory", h.p.tail.bytes)
 }

@@ -58,7 +58,7 @@ func (s *state) begin() kafka.Offset {
 // when the newest state was young or later.
 //
 // Everything but producers and the configuration is then as in a log that begins there:
-//   - No segment that is still known lies before, and the first one begins with a fresh indexer.
+//   - No segment that is still known lies before.
 //   - The log start is at begins, since there is no earlier record. Where a command after i has moved it, that comes
 //     again.
 //   - Of the epochs it leaves the newest, as if that had begun at begins. It is the epoch of entry i: a term begins
@@ -166,7 +166,7 @@ func (p *Partition) install(w *LogWrite) {
 		))
 	}
 	w.Snapshot = &Snapshot{Index: a.of.Index, Term: a.of.Term, State: a.of.State}
-	w.Chunks, w.Reset, w.LogStart, w.installs = a.chunks, true, a.state.logStart, a.state
+	w.Chunks, w.Reset, w.installs = a.chunks, true, a.state
 	p.installing++
 	p.replica.SetSnapshotPrint(a.state.snapshotPrint)
 }

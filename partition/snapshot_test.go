@@ -60,7 +60,7 @@ func TestSnapshotInstallsWhenDurable(t *testing.T) {
 	h.p.Checkpoint()
 	h.p.Compact([][]byte{[]byte("old")}, h.p.Position())
 	e := h.p.Ready(h.now)
-	if e.Update != nil || e.Installed || len(e.Writes) > 0 || h.p.state.applied != was {
+	if e.Checkpoint != nil || e.Installed || len(e.Writes) > 0 || h.p.state.applied != was {
 		t.Fatalf("before it is durable: %+v, applied %d", e, h.p.state.applied)
 	}
 	h.p.Ask(h.now,

@@ -11,7 +11,7 @@ import (
 )
 
 // state is what the applied entries of a partition's log amount to. It changes in apply, on every replica alike,
-// but for the log start of a replica on a full disk (Retain), and for what is known of snapshots and of the index.
+// but for the log start of a replica on a full disk (Retain), and for what is known of snapshots.
 type state struct {
 	applied          consensus.Index
 	highWatermark    kafka.Offset // the offset after the last applied record
@@ -19,7 +19,6 @@ type state struct {
 	lastAppendMillis int64 // the newest log append time that was given
 	epochs           []epochStart
 	segments         []segment
-	index            indexer
 	producers        map[kafka.ProducerID]*producer
 	configuration    consensus.Configuration
 	// rows is where the log ended that the machine's rows beside the newest snapshot are from.
@@ -35,15 +34,13 @@ type epochStart struct {
 }
 
 func newState() *state {
-	return &state{index: newIndexer(), producers: map[kafka.ProducerID]*producer{}}
+	return &state{producers: map[kafka.ProducerID]*producer{}}
 }
 
 // An appliedEntry is what one entry changed that others have to know.
 type appliedEntry struct {
 	batch    record.Batch // nil where the entry holds none
-	blocks   []Block
-	times    []BlockTime
-	logStart bool // the log start moved
+	logStart bool         // the log start moved
 }
 
 // apply makes a committed entry part of the state. It must accept whatever was committed: an error is a broken log.
@@ -59,7 +56,7 @@ func (s *state) apply(c *Config, e consensus.Entry) (out appliedEntry, err error
 			)
 		}
 		out.batch = b
-		out.blocks, out.times = s.note(c, e.Index, b)
+		s.note(c, e.Index, b)
 		s.highWatermark = b.NextOffset()
 		if b.IsLogAppendTime() {
 			s.lastAppendMillis = max(s.lastAppendMillis, b.MaxTimestamp())
@@ -150,7 +147,7 @@ func (s *state) moveStart(to kafka.Offset) bool {
 // begins a segment, and the newest epoch stays.
 func (s *state) dropBelow(o kafka.Offset) {
 	if o == s.highWatermark {
-		s.segments, s.index = nil, newIndexer()
+		s.segments = nil
 	} else if n := s.segmentOf(o); n > 0 {
 		s.segments = append([]segment(nil), s.segments[n:]...)
 	}

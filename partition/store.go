@@ -7,14 +7,21 @@ import (
 	"troupe/partition/kafka"
 )
 
-// A Store is the durable memory of all partitions of a node. partition/logstore implements it on Pebble and, for
-// the simulator, in memory; logstoretest holds both to the same contract.
+// A Store is the durable memory of all partitions of a node. partition/logstore implements it on disk, and logstoretest
+// in memory for the simulator; one suite holds both to the same contract.
 //
-// All methods may be called from any goroutine. Append and Update return at once; the others read, may block on the
-// disk and are called from a worker. Once the disk has failed a write or a read, the store is dead: it fails every
-// later write with the first error and writes nothing more, because what a disk holds after a failed fsync is unknown.
-// Damaged data is an error of that call alone.
+// All methods may be called from any goroutine. Append, Drop and SaveCheckpoint return at once; the others read, may
+// block on the disk and are called from a worker. Once the disk has failed a write or a read, the store is dead: it
+// fails every later write with the first error and writes nothing more, because what a disk holds after a failed fsync
+// is unknown. Damaged data is an error of that call alone.
 type Store interface {
+	Log
+	Reader
+	Cache
+}
+
+// A Log is what raft needs of a store: entries by their indexes, hard states and snapshots.
+type Log interface {
 	// Load returns what the store holds of partition p, after it has synced everything that was handed in for p
 	// before. A partition that the store has never seen gives a zero Stored. Data slices are the caller's.
 	Load(p kafka.PartitionNumber) (*Stored, error)
@@ -27,19 +34,6 @@ type Store interface {
 	// ErrCompacted where lo is below the first index. What Append was handed is visible at the latest when Done reports
 	// it.
 	Entries(p kafka.PartitionNumber, lo, hi consensus.Index, maxBytes int) ([]consensus.Entry, error)
-
-	// Read appends to dst whole record batches of p in offset order: from the one that holds offset from (or
-	// the first one after it) up to, not including, the first that starts at or above to, until the next one
-	// would exceed maxBytes. With atLeastOne the first batch is returned even where it exceeds maxBytes (KIP-74).
-	Read(p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, atLeastOne bool, dst []byte) ([]byte, error)
-
-	// SeekTimestamp returns the start of the first block of the segment that begins at segment in which a
-	// record has a timestamp at or above ts, as far as index rows know; ok is false where no row says so.
-	SeekTimestamp(p kafka.PartitionNumber, segment kafka.Offset, ts int64) (block kafka.Offset, ok bool, err error)
-
-	// Update records what can be computed again from the log: index rows and a checkpoint of the partition's
-	// state. It is not synced. All of one Update is found after a crash, or nothing of it.
-	Update(u *Update)
 
 	// Chunks calls yield for each chunk of the machine snapshot that belongs to the stored Snapshot of p, in order.
 	Chunks(p kafka.PartitionNumber, yield func(chunk []byte) error) error
@@ -55,6 +49,27 @@ type Store interface {
 	Partitions() ([]kafka.PartitionNumber, error)
 }
 
+// A Reader finds the records of a Log by offset and by time. It sees what Log.Entries sees. How it finds them is the
+// store's own matter: a partition hands in no index.
+type Reader interface {
+	// Read appends to dst whole record batches of p in offset order: from the one that holds offset from (or
+	// the first one after it) up to, not including, the first that starts at or above to, until the next one
+	// would exceed maxBytes. With atLeastOne the first batch is returned even where it exceeds maxBytes (KIP-74).
+	Read(p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, atLeastOne bool, dst []byte) ([]byte, error)
+
+	// SeekTimestamp returns where to begin reading in search of the first record of [from, to) whose timestamp is ts or
+	// later, in milliseconds since 1970. The answer lies in [from, to], and no such record lies in [from, answer). It
+	// may be too early by a few batches.
+	SeekTimestamp(p kafka.PartitionNumber, from, to kafka.Offset, ts int64) (kafka.Offset, error)
+}
+
+// A Cache keeps what can be computed again from a Log, so that a restart has little to read.
+type Cache interface {
+	// SaveCheckpoint notes the state of p after an entry that is durable, in place of the one before. It is not synced:
+	// after a crash Log.Load may return an earlier checkpoint, or none.
+	SaveCheckpoint(p kafka.PartitionNumber, state []byte)
+}
+
 // Stored is what a store holds of one partition.
 type Stored struct {
 	Hard HardStateOf
@@ -63,7 +78,7 @@ type Stored struct {
 	// Last is the last entry's index and LastTerm its term; those of the snapshot where there is no entry.
 	Last     consensus.Index
 	LastTerm consensus.Term
-	// Checkpoint is that of the newest Update that survived, nil where none did. It may lie below the snapshot
+	// Checkpoint is the newest one that the Cache has kept, nil where it has none. It may lie below the snapshot
 	// (then it is of no use) and never lies above Last.
 	Checkpoint []byte
 }
@@ -95,8 +110,6 @@ type Write struct {
 	Snapshot *Snapshot
 	Chunks   [][]byte
 	Reset    bool
-	// LogStart, where above zero, says that no record below it will be read again: its bytes and index rows may go.
-	LogStart kafka.Offset
 
 	// Sync is false where nothing of the write must survive a crash (a commit index alone, or nothing at all).
 	// Such a write is still reported in its turn, after all earlier ones are durable.
@@ -105,33 +118,6 @@ type Write struct {
 	// It must not block.
 	Done func(error)
 }
-
-// An Update is what a partition derives from the entries that it applied.
-type Update struct {
-	Partition kafka.PartitionNumber
-	Blocks    []Block
-	Times     []BlockTime
-	// Checkpoint, where not nil, is the partition's state after all entries that the blocks of this and earlier updates
-	// come from.
-	Checkpoint []byte
-}
-
-// A Block is a stretch of about BlockSize bytes of a partition's log; look-ups by offset end at its start.
-type Block struct {
-	Offset kafka.Offset    // of the block's first record
-	Index  consensus.Index // of the block's first entry
-}
-
-// A BlockTime says that in the given segment the block at Offset was the first with a record of Timestamp or
-// later, for every timestamp above that of the segment's BlockTime before it.
-type BlockTime struct {
-	Segment   kafka.Offset // the first offset of the segment
-	Timestamp int64        // milliseconds since 1970
-	Offset    kafka.Offset // the block's first offset
-}
-
-// BlockSize is how many bytes of record batches lie, at least, between two index rows.
-const BlockSize = 64 << 10
 
 // ErrCompacted is returned for entries that a snapshot stands for.
 var ErrCompacted = errors.New("the entry is part of a snapshot")

@@ -27,7 +27,7 @@ type partitions struct {
 	router   *topology.Router
 	nodeID   kafka.BrokerID
 	identity func() logstore.Identity // of the data folder as it is now
-	store    partition.Store
+	store    partition.Log
 	template *replicaTemplate
 	lags     *lags
 	// noteOlderCopy has the data folder say that it is an older copy (logstore.Store), and endNode ends the node.

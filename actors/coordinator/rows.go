@@ -97,7 +97,7 @@ func read(
 }
 
 // rowsOf returns where the rows of the stored snapshot end, and where the log goes on.
-func rowsOf(store partition.Store, number kafka.PartitionNumber) (end, next kafka.Offset, err error) {
+func rowsOf(store partition.Log, number kafka.PartitionNumber) (end, next kafka.Offset, err error) {
 	s, _, err := store.Chunk(number, 0)
 	if err != nil {
 		return 0, 0, fmt.Errorf("read the snapshot: %w", err)

@@ -17,8 +17,8 @@ func (r *replica) turn() {
 	}
 	e := r.p.Ready(r.o.System.Now())
 	r.high.Store(int64(r.p.HighWatermark()))
-	if e.Update != nil {
-		r.o.Store.Update(e.Update)
+	if e.Checkpoint != nil {
+		r.o.Store.SaveCheckpoint(r.o.Partition.Number, e.Checkpoint)
 	}
 	for _, w := range e.Writes {
 		w.Done = func(err error) { r.send(r.self, &actors.Task{Of: r, Do: func() { r.written(w, err) }}) }

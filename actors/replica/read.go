@@ -21,7 +21,7 @@ import (
 // who asked, without a replica in between. It is safe for use by all replicas and sessions at once.
 type Reader struct {
 	System *actors.System
-	Store  partition.Store
+	Store  partition.Reader
 	Router *topology.Router // knows what partitions are called
 	// Answers are the node's credits for what is read into answers; nil: without a limit.
 	Answers *actors.Credits
@@ -60,8 +60,8 @@ func (r *Reader) Read(replica *actor.PID, m *messages.ReadCold) {
 	})
 }
 
-// blockRead is how much is read at once in search of a timestamp: more than a block, so that one read finds it.
-const blockRead = 4 * partition.BlockSize
+// searchBytes is how much is read at once in search of a timestamp.
+const searchBytes = 256 << 10
 
 // lookUp finds the first record with a timestamp.
 func (r *Reader) lookUp(l partition.Lookup, to messages.ReplyTo) {
@@ -98,7 +98,7 @@ func guarded[T any](f func() (T, error)) (value T, err error) {
 }
 
 // search looks for the record that a lookup wants.
-func search(store partition.Store, l partition.Lookup) (found *partition.ListedOffset, err error) {
+func search(store partition.Reader, l partition.Lookup) (found *partition.ListedOffset, err error) {
 	none := &partition.ListedOffset{Offset: kafka.NoOffset, Timestamp: -1, LeaderEpoch: kafka.NoEpoch}
 	if l.Largest {
 		if found, err = largest(store, l); found != nil || err != nil {
@@ -109,14 +109,11 @@ func search(store partition.Store, l partition.Lookup) (found *partition.ListedO
 		}
 		l = *l.Then
 	}
-	from, ok, err := store.SeekTimestamp(l.Partition, l.Segment, l.Timestamp)
+	from, err := store.SeekTimestamp(l.Partition, l.From, l.To, l.Timestamp)
 	if err != nil {
 		return nil, err
 	}
-	if !ok {
-		from = l.Tail
-	}
-	for b, err := range stretch(store, l.Partition, max(from, l.From), l.To) {
+	for b, err := range stretch(store, l.Partition, from, l.To) {
 		if err != nil {
 			return nil, err
 		}
@@ -128,7 +125,7 @@ func search(store partition.Store, l partition.Lookup) (found *partition.ListedO
 }
 
 // largest reads a stretch through. Batches that can't have what is wanted are not unpacked.
-func largest(store partition.Store, l partition.Lookup) (best *partition.ListedOffset, err error) {
+func largest(store partition.Reader, l partition.Lookup) (best *partition.ListedOffset, err error) {
 	least := l.Timestamp
 	for b, err := range stretch(store, l.Partition, l.From, l.To) {
 		if err != nil {
@@ -152,12 +149,12 @@ func largest(store partition.Store, l partition.Lookup) (best *partition.ListedO
 }
 
 // stretch walks over the batches of [from, to), which live until the next one.
-func stretch(store partition.Store, p kafka.PartitionNumber, from, to kafka.Offset) iter.Seq2[record.Batch, error] {
+func stretch(store partition.Reader, p kafka.PartitionNumber, from, to kafka.Offset) iter.Seq2[record.Batch, error] {
 	return func(yield func(record.Batch, error) bool) {
 		var buffer []byte
 		var err error
 		for from < to {
-			if buffer, err = store.Read(p, from, to, blockRead, true, buffer[:0]); err != nil {
+			if buffer, err = store.Read(p, from, to, searchBytes, true, buffer[:0]); err != nil {
 				yield(nil, err)
 				return
 			}

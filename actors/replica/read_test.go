@@ -16,14 +16,11 @@ import (
 	"troupe/partition/record"
 )
 
-// A shelf is a store that holds batches of one partition and no index rows.
-type shelf struct {
-	partition.Store
-	batches []record.Batch
-}
+// A shelf is a reader that holds batches of one partition, and no index.
+type shelf struct{ batches []record.Batch }
 
-func (s *shelf) SeekTimestamp(kafka.PartitionNumber, kafka.Offset, int64) (kafka.Offset, bool, error) {
-	return 0, false, nil
+func (s *shelf) SeekTimestamp(_ kafka.PartitionNumber, from, _ kafka.Offset, _ int64) (kafka.Offset, error) {
+	return from, nil
 }
 
 func (s *shelf) Read(_ kafka.PartitionNumber, from, to kafka.Offset, _ int, _ bool, dst []byte) ([]byte, error) {

@@ -169,7 +169,7 @@ func (r *replica) load() {
 	})
 }
 
-func restore(store partition.Store, o partition.Options) (*partition.Partition, error) {
+func restore(store partition.Log, o partition.Options) (*partition.Partition, error) {
 	held, err := store.Load(o.Number)
 	if err != nil {
 		return nil, err
@@ -273,8 +273,8 @@ var errNoCoordinator = errors.New("the partition's coordinator has failed too of
 func (r *replica) stop() {
 	if r.p != nil {
 		r.p.Checkpoint()
-		if u := r.p.Ready(r.o.System.Now()).Update; u != nil {
-			r.o.Store.Update(u)
+		if state := r.p.Ready(r.o.System.Now()).Checkpoint; state != nil {
+			r.o.Store.SaveCheckpoint(r.o.Partition.Number, state)
 		}
 	}
 	r.dismiss()

@@ -320,7 +320,7 @@ func (s *Store) dropState(requests []request) error {
 	defer b.Close()
 	for i := range requests {
 		if requests[i].write == nil {
-			deleteAll(b, requests[i].drop, checkpointKey, offsetKey, timeKey)
+			deleteAll(b, requests[i].drop, checkpointKey)
 		}
 	}
 	return b.Commit(pebble.Sync)

@@ -139,7 +139,7 @@ func TestBeginAnew(t *testing.T) {
 			Partition: p, Sync: true, Hard: &consensus.HardState{Term: 4, Vote: 2, Commit: 1},
 			Entries: []consensus.Entry{{Index: 1, Term: 4, Kind: consensus.Command, Data: []byte("0123456789")}},
 		})
-		s.Update(&partition.Update{Partition: p, Checkpoint: []byte("x")})
+		s.SaveCheckpoint(p, []byte("x"))
 	}
 	if err := s.Join("abc", 7); err != nil {
 		t.Fatal(err)

@@ -203,7 +203,7 @@ func TestDiskFull(t *testing.T) {
 						Partition: 1, Sync: true, Done: func(err error) { done <- err },
 						Entries: []consensus.Entry{{Index: i, Term: 1, Kind: consensus.Command, Data: data}},
 					})
-					s.Update(&partition.Update{Partition: 1, Checkpoint: data})
+					s.SaveCheckpoint(1, data)
 					<-done
 				}
 			}()
@@ -443,7 +443,7 @@ func TestFolderOfFormat1(t *testing.T) {
 func TestForeignStateIsThrownAway(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, small(fs))
-	s.Update(&partition.Update{Partition: 1, Checkpoint: []byte("old")})
+	s.SaveCheckpoint(1, []byte("old"))
 	if err := s.state.Set([]byte{metaKey}, []byte("somebody else"), pebble.Sync); err != nil {
 		t.Fatal(err)
 	}
@@ -471,7 +471,7 @@ func TestReclaimGivesSpaceBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := s.log.Metrics().DiskSpaceUsage()
-	h.Write(t, &partition.Write{Partition: 1, Snapshot: &partition.Snapshot{Index: 38, Term: 1}, LogStart: 38 * 16})
+	h.Write(t, &partition.Write{Partition: 1, Snapshot: &partition.Snapshot{Index: 38, Term: 1}})
 	if err := s.Reclaim(context.Background()); err != nil {
 		t.Fatal(err)
 	}

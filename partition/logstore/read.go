@@ -1,11 +1,14 @@
 package logstore
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
+	"sort"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -90,24 +93,9 @@ func (s *Store) Read(
 		return dst, err
 	}
 	size := 0
-	for it, err := range (span{start, after(entryKey, p)}).rows(s.log) {
+	for b, err := range s.batches(p, start) {
 		if err != nil {
-			return dst, s.unread(err)
-		}
-		e, err := decodeEntry(it)
-		if err != nil {
-			return dst, s.unread(err)
-		}
-		if e.Kind != consensus.Batch {
-			continue
-		}
-		b := record.Batch(e.Data)
-		if len(b) < record.HeaderSize || b.Size() != len(b) {
-			return dst, fmt.Errorf("entry %d of partition %d holds %d bytes that are no whole record batch",
-				e.Index, p, len(b))
-		}
-		if b.NextOffset() <= from {
-			continue
+			return dst, err
 		}
 		if b.BaseOffset() >= to || size+len(b) > maxBytes && (size > 0 || !atLeastOne) {
 			break
@@ -121,37 +109,66 @@ func (s *Store) Read(
 	return dst, nil
 }
 
-// seekOffset returns the key of an entry from which the batch that holds an offset is not far.
+// seekOffset returns the key of an entry before which all batches end at or below an offset, and after which the next
+// one does not. Offsets grow with indexes, so the entries are their own index.
 func (s *Store) seekOffset(p kafka.PartitionNumber, o kafka.Offset) ([]byte, error) {
-	upto := span{key(offsetKey, p), key(offsetKey, p, uint64(max(o, 0))+1)}
-	index, ok, err := s.indexRow(upto, (*pebble.Iterator).Last)
-	if !ok {
-		return key(entryKey, p), err
+	last, _, err := s.lastOnDisk(p)
+	if err != nil {
+		return nil, err
 	}
-	return key(entryKey, p, index), err
-}
-
-// indexRow returns what an index row of a span says; ok is false where there is none.
-func (s *Store) indexRow(in span, to func(*pebble.Iterator) bool) (value uint64, ok bool, err error) {
-	ok, err = in.seek(s.state, to, func(it *pebble.Iterator) error {
-		v, err := it.ValueAndErr()
-		if err == nil {
-			value = binary.BigEndian.Uint64(v)
+	i := sort.Search(int(last)+1, func(i int) bool {
+		for b, failed := range s.batches(p, entryAt(p, consensus.Index(i))) {
+			err = cmp.Or(err, failed)
+			return failed != nil || b.NextOffset() > o
 		}
-		return err
+		return true
 	})
-	return value, ok, s.unread(err)
+	return entryAt(p, consensus.Index(i)), err
 }
 
-// SeekTimestamp looks into the rows of a segment; see partition.Store.
-func (s *Store) SeekTimestamp(p kafka.PartitionNumber, segment kafka.Offset, ts int64) (kafka.Offset, bool, error) {
+// batches walks over the record batches of a partition from a key on. Each lives until the next one.
+func (s *Store) batches(p kafka.PartitionNumber, start []byte) iter.Seq2[record.Batch, error] {
+	return func(yield func(record.Batch, error) bool) {
+		for it, err := range (span{start, after(entryKey, p)}).rows(s.log) {
+			var e consensus.Entry
+			if err == nil {
+				e, err = decodeEntry(it)
+			}
+			switch b := record.Batch(e.Data); {
+			case err != nil:
+				yield(nil, s.unread(err))
+				return
+			case e.Kind != consensus.Batch:
+			case len(b) < record.HeaderSize || b.Size() != len(b):
+				yield(nil, fmt.Errorf("entry %d of partition %d holds %d bytes that are no whole record batch",
+					e.Index, p, len(b)))
+				return
+			case !yield(b, nil):
+				return
+			}
+		}
+	}
+}
+
+// SeekTimestamp finds the first batch that is late enough; see partition.Reader.
+func (s *Store) SeekTimestamp(p kafka.PartitionNumber, from, to kafka.Offset, ts int64) (kafka.Offset, error) {
 	if err := s.enter(); err != nil {
-		return 0, false, err
+		return 0, err
 	}
 	defer s.users.Done()
-	from := span{key(timeKey, p, uint64(segment), uint64(max(ts, 0))), key(timeKey, p, uint64(segment)+1)}
-	block, ok, err := s.indexRow(from, (*pebble.Iterator).First)
-	return kafka.Offset(block), ok, err
+	start, err := s.seekOffset(p, from)
+	if err != nil {
+		return 0, err
+	}
+	for b, err := range s.batches(p, start) {
+		if err != nil {
+			return 0, err
+		}
+		if b.MaxTimestamp() >= ts || b.BaseOffset() >= to {
+			return min(max(from, b.BaseOffset()), to), nil
+		}
+	}
+	return to, nil
 }
 
 // unread ends the store where a read has failed: a disk that does not give back what it holds is no better than one
@@ -169,25 +186,13 @@ func (s *Store) unread(err error) error {
 	return s.die(fmt.Errorf("read: %w", err))
 }
 
-// Update notes what can be computed again; see partition.Store.
-func (s *Store) Update(u *partition.Update) {
+// SaveCheckpoint notes a partition's state; see partition.Cache.
+func (s *Store) SaveCheckpoint(p kafka.PartitionNumber, state []byte) {
 	if s.Err() != nil || s.enter() != nil {
 		return
 	}
 	defer s.users.Done()
-	b := s.state.NewBatch()
-	defer b.Close()
-	for _, o := range u.Blocks {
-		must(b.Set(key(offsetKey, u.Partition, uint64(o.Offset)), appendNumbers(nil, uint64(o.Index)), nil))
-	}
-	for _, t := range u.Times {
-		at := key(timeKey, u.Partition, uint64(t.Segment), uint64(t.Timestamp))
-		must(b.Set(at, appendNumbers(nil, uint64(t.Offset)), nil))
-	}
-	if u.Checkpoint != nil {
-		must(b.Set(key(checkpointKey, u.Partition), u.Checkpoint, nil))
-	}
-	if err := s.state.Apply(b, pebble.NoSync); err != nil {
+	if err := s.state.Set(key(checkpointKey, p), state, pebble.NoSync); err != nil {
 		s.die(err) //nolint:errcheck // everybody is told
 	}
 }

@@ -16,16 +16,15 @@ import (
 
 // garbage is what of a partition may go.
 type garbage struct {
-	below    consensus.Index // entries before it
-	logStart kafka.Offset    // index rows that only reads below it need
-	dropped  bool            // there was a replica of it whose rows are deleted, and take up space
+	below   consensus.Index // entries before it
+	dropped bool            // there was a replica of it whose rows are deleted, and take up space
 }
 
 func (s *Store) addGarbage(p kafka.PartitionNumber, g garbage) {
 	s.reclaimMu.Lock()
 	defer s.reclaimMu.Unlock()
 	old := s.garbage[p]
-	s.garbage[p] = garbage{max(old.below, g.below), max(old.logStart, g.logStart), old.dropped || g.dropped}
+	s.garbage[p] = garbage{max(old.below, g.below), old.dropped || g.dropped}
 }
 
 // noteDrop forgets what of a partition may go: its rows are gone, and those that come from now on are of another
@@ -40,12 +39,8 @@ func (s *Store) noteDrop(p kafka.PartitionNumber) {
 
 // note remembers what a durable write lets go.
 func (s *Store) note(w *partition.Write) {
-	if w.Snapshot != nil || w.LogStart > 0 {
-		g := garbage{logStart: w.LogStart}
-		if w.Snapshot != nil {
-			g.below = w.Snapshot.Index + 1
-		}
-		s.addGarbage(w.Partition, g)
+	if w.Snapshot != nil {
+		s.addGarbage(w.Partition, garbage{below: w.Snapshot.Index + 1})
 	}
 }
 
@@ -108,9 +103,8 @@ func (s *Store) deleteGarbage() (err error) {
 	if len(all) == 0 {
 		return nil
 	}
-	entries, rows := s.log.NewBatch(), s.state.NewBatch()
+	entries := s.log.NewBatch()
 	defer entries.Close()
-	defer rows.Close()
 	var spans []span
 	for _, p := range slices.Sorted(maps.Keys(all)) {
 		g := all[p]
@@ -128,14 +122,8 @@ func (s *Store) deleteGarbage() (err error) {
 		case some:
 			spans = below.merge(spans)
 		}
-		if err := s.deleteRows(rows, p, g.logStart); err != nil {
-			return err
-		}
 	}
 	if err := s.log.Apply(entries, pebble.NoSync); err != nil {
-		return err
-	}
-	if err := s.state.Apply(rows, pebble.NoSync); err != nil {
 		return err
 	}
 	s.deleted = append(s.deleted, spans...)
@@ -149,21 +137,4 @@ func (sp span) merge(list []span) []span {
 		return list
 	}
 	return append(list, sp)
-}
-
-// deleteRows deletes the index rows below the last one that a read at the log start needs.
-func (s *Store) deleteRows(b *pebble.Batch, p kafka.PartitionNumber, logStart kafka.Offset) error {
-	if logStart <= 0 {
-		return nil
-	}
-	for _, kind := range []byte{offsetKey, timeKey} {
-		upto := span{key(kind, p), key(kind, p, uint64(logStart)+1)}
-		_, err := upto.seek(s.state, (*pebble.Iterator).Last, func(it *pebble.Iterator) error {
-			return b.DeleteRange(upto.start, key(kind, p, number(it.Key(), 0)), nil)
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

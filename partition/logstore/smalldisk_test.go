@@ -206,7 +206,7 @@ func TestStartOnAFullDiskWithFullMemtables(t *testing.T) {
 	s.room.look()
 	d.set(func() { d.stuck = true })
 	for range 5 { // those of the cache are nearly full
-		s.Update(&partition.Update{Partition: 1, Checkpoint: make([]byte, 40<<10)})
+		s.SaveCheckpoint(1, make([]byte, 40<<10))
 	}
 	acknowledged := writeUntil(t, s, full)
 	d.set(func() { d.free, d.greedy = 0, true })

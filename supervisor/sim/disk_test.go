@@ -89,10 +89,10 @@ func (d simStore) Drop(p kafka.PartitionNumber, done func(error)) {
 	d.Memory.Drop(p, d.n.s.checks.knowing(d.n, done))
 }
 
-// Update has a checkpoint compared with those of others.
-func (d simStore) Update(u *partition.Update) {
-	d.n.s.checks.noted(d.n, u)
-	d.Memory.Update(u)
+// SaveCheckpoint has the checkpoint compared with those of others.
+func (d simStore) SaveCheckpoint(p kafka.PartitionNumber, state []byte) {
+	d.n.s.checks.noted(d.n, p, state)
+	d.Memory.SaveCheckpoint(p, state)
 }
 
 // Entries returns an error with the place where one of them is damaged.

@@ -55,19 +55,19 @@ func (x *simStates) written(n *simNode, w *partition.Write) {
 }
 
 // noted compares a checkpoint with those that others have noted after the same entry.
-func (x *simStates) noted(n *simNode, u *partition.Update) {
-	if u.Checkpoint == nil || x.s.operator != nil { // what was given up has the same indexes
+func (x *simStates) noted(n *simNode, p kafka.PartitionNumber, state []byte) {
+	if x.s.operator != nil { // what was given up has the same indexes
 		return
 	}
-	index, says, begins, err := readState(u.Checkpoint)
+	index, says, begins, err := readState(state)
 	if err != nil {
-		x.s.errorf("node %d, partition %d: %v", n.id, u.Partition, err)
+		x.s.errorf("node %d, partition %d: %v", n.id, p, err)
 		return
 	}
-	if index < x.since[simCopy{u.Partition, n.storeID()}] {
+	if index < x.since[simCopy{p, n.storeID()}] {
 		return
 	}
-	at, node := simEntryAt{u.Partition, index}, fmt.Sprint("node ", n.id)
+	at, node := simEntryAt{p, index}, fmt.Sprint("node ", n.id)
 	other, known := x.after[at]
 	if !known {
 		x.after[at] = simState{node, says, begins}
@@ -75,7 +75,7 @@ func (x *simStates) noted(n *simNode, u *partition.Update) {
 	}
 	if other.says != says || other.begins != begins && other.begins != "" && begins != "" {
 		x.s.errorf("after entry %d of partition %d the state on %s is\n%s\n%s\nand on %s it was\n%s\n%s",
-			index, u.Partition, node, says, begins, other.node, other.says, other.begins)
+			index, p, node, says, begins, other.node, other.says, other.begins)
 	}
 	if other.node != node {
 		x.s.result.compared++
@@ -83,8 +83,8 @@ func (x *simStates) noted(n *simNode, u *partition.Update) {
 }
 
 // readState reads what a partition's state says that all replicas have in common, in the form that partition/encode.go
-// gives it, and where the log begins, with its epochs. Where segments begin, how they are indexed and what a snapshot
-// holds is for each replica to decide.
+// gives it, and where the log begins, with its epochs. Where segments begin and what a snapshot holds is for each
+// replica to decide.
 func readState(b []byte) (index consensus.Index, says, begins string, err error) {
 	const format = 5
 	if len(b) == 0 || b[0] != format {
@@ -125,12 +125,9 @@ func readState(b []byte) (index consensus.Index, says, begins string, err error)
 		signed()
 		signed()
 	}
-	signed() // the index
-	signed()
-	get()
-	get()
-	signed()
-	signed()
+	for range 6 { // not used any more
+		get()
+	}
 	for n := get(); n > 0; n-- {
 		fmt.Fprintf(&out, "\nproducer %d in epoch %d", get(), signed())
 		for m := get(); m > 0; m-- {

@@ -40,7 +40,7 @@ func Conformance(t *testing.T, open func(t *testing.T) *Harness) {
 		{"entries replace what stands at their index and above", truncate},
 		{"entries come in portions", portions},
 		{"batches are read by offset", readByOffset},
-		{"timestamps are found by segment", seekTimestamp},
+		{"timestamps are found", seekTimestamp},
 		{"a snapshot replaces what lies below", snapshot},
 		{"a reset deletes what lies above too", reset},
 		{"the machine's rows go with their snapshot", chunks},
@@ -136,7 +136,7 @@ func writeAndLoad(t *testing.T, h *Harness) {
 	for _, n := range []kafka.PartitionNumber{p - 1, p, p + 1} {
 		h.Write(t, &partition.Write{Partition: n, Entries: entries(1, 4, consensus.Term(n)), Hard: &hard})
 	}
-	h.Update(&partition.Update{Partition: p, Checkpoint: []byte("state")})
+	h.SaveCheckpoint(p, []byte("state"))
 	check := func() {
 		s := h.load(t, p)
 		if s.Hard.HardState != hard || !s.Hard.Known || s.Last != 3 || s.LastTerm != consensus.Term(p) ||
@@ -213,10 +213,10 @@ func portions(t *testing.T, h *Harness) {
 	}
 }
 
-// log writes 40 batches of 3 records with other entries in between, and an index row for every tenth batch.
+// log writes 40 batches of 3 records with other entries in between. The records of a batch have its base
+// offset as their timestamp.
 func log(t *testing.T, h *Harness) {
 	w := &partition.Write{Partition: p}
-	u := &partition.Update{Partition: p}
 	for i := range 40 {
 		at := consensus.Index(len(w.Entries) + 1)
 		if i%4 == 0 {
@@ -224,16 +224,10 @@ func log(t *testing.T, h *Harness) {
 			at++
 		}
 		base := kafka.Offset(3 * i)
-		if i%10 == 0 {
-			u.Blocks = append(u.Blocks, partition.Block{Offset: base, Index: at})
-			u.Times = append(u.Times,
-				partition.BlockTime{Segment: base / 60 * 60, Timestamp: int64(base) + 5, Offset: base})
-		}
 		w.Entries = append(w.Entries,
 			consensus.Entry{Index: at, Term: 1, Kind: consensus.Batch, Data: Batch(t, base, 3, 500)})
 	}
 	h.Write(t, w)
-	h.Update(u)
 }
 
 func readByOffset(t *testing.T, h *Harness) {
@@ -275,20 +269,19 @@ func readByOffset(t *testing.T, h *Harness) {
 	}
 }
 
+// The answer may be too early, and never too late.
 func seekTimestamp(t *testing.T, h *Harness) {
 	log(t, h)
 	for _, c := range []struct {
-		segment kafka.Offset
-		ts      int64
-		want    kafka.Offset
-		ok      bool
+		from, to kafka.Offset
+		ts       int64
+		latest   kafka.Offset
 	}{
-		{0, 0, 0, true}, {0, 5, 0, true}, {0, 6, 30, true}, {0, 35, 30, true}, {0, 36, 0, false}, {60, 36, 60, true},
-		{60, 66, 90, true}, {60, 96, 0, false}, {90, 0, 0, false},
+		{0, 120, 0, 0}, {0, 120, 1, 3}, {0, 120, 60, 60}, {61, 120, 5, 61}, {61, 120, 61, 63}, {0, 120, 117, 117},
+		{0, 120, 118, 120}, {0, 30, 60, 30}, {120, 200, 0, 200},
 	} {
-		got, ok, err := h.SeekTimestamp(p, c.segment, c.ts)
-		if err != nil || ok != c.ok || got != c.want {
-			t.Errorf("%+v: %d, %v, %v", c, got, ok, err)
+		if got, err := h.SeekTimestamp(p, c.from, c.to, c.ts); err != nil || got < c.from || got > c.latest {
+			t.Errorf("%+v: %d, %v", c, got, err)
 		}
 	}
 }
@@ -297,9 +290,7 @@ func drop(t *testing.T, h *Harness) {
 	hard := consensus.HardState{Term: 1}
 	for _, n := range []kafka.PartitionNumber{p - 1, p, p + 1} {
 		h.Write(t, &partition.Write{Partition: n, Entries: entries(1, 4, 1), Hard: &hard})
-		h.Update(&partition.Update{
-			Partition: n, Checkpoint: []byte("x"), Blocks: []partition.Block{{Offset: 1, Index: 1}},
-		})
+		h.SaveCheckpoint(n, []byte("x"))
 	}
 	done := make(chan error, 1)
 	h.Drop(p, func(err error) { done <- err })
@@ -329,7 +320,7 @@ func drop(t *testing.T, h *Harness) {
 func dropAndAgain(t *testing.T, h *Harness) {
 	hard := consensus.HardState{Term: 1, Commit: 5}
 	h.Write(t, &partition.Write{Partition: p, Entries: entries(1, 9, 1), Hard: &hard})
-	h.Write(t, &partition.Write{Partition: p, LogStart: 5, Snapshot: &partition.Snapshot{Index: 5, Term: 1}})
+	h.Write(t, &partition.Write{Partition: p, Snapshot: &partition.Snapshot{Index: 5, Term: 1}})
 	done := make(chan error, 1)
 	h.Drop(p, func(err error) { done <- err })
 	if err := <-done; err != nil {

@@ -97,7 +97,7 @@ func step(t *testing.T, r *rand.Rand, s *Crasher, p kafka.PartitionNumber, m *mo
 		}
 		text := fmt.Sprint("checkpoint ", len(m.checkpoint))
 		m.checkpoint = append(m.checkpoint, text)
-		s.Update(&partition.Update{Partition: p, Checkpoint: []byte(text)})
+		s.SaveCheckpoint(p, []byte(text))
 		return
 	}
 	next := logState{

@@ -14,10 +14,7 @@ import (
 func snapshot(t *testing.T, h *Harness) {
 	log(t, h)
 	h.Write(t, &partition.Write{Partition: p + 1, Entries: entries(1, 11, 1)})
-	h.Write(t,
-		&partition.Write{
-			Partition: p, Snapshot: &partition.Snapshot{Index: 26, Term: 1, State: []byte("then")}, LogStart: 61,
-		})
+	h.Write(t, &partition.Write{Partition: p, Snapshot: &partition.Snapshot{Index: 26, Term: 1, State: []byte("then")}})
 	if h.Reclaim != nil {
 		if err := h.Reclaim(); err != nil {
 			t.Fatal(err)
@@ -48,14 +45,14 @@ func snapshot(t *testing.T, h *Harness) {
 	}
 }
 
-// reset has old index rows and an old checkpoint stay where they are: what they say of the log is true, but there is
-// nothing below the snapshot any more.
+// reset may leave an old checkpoint where it is: what it says of the log is true, but there is nothing below the
+// snapshot any more.
 func reset(t *testing.T, h *Harness) {
 	log(t, h)
-	h.Update(&partition.Update{Partition: p, Checkpoint: []byte("old")})
+	h.SaveCheckpoint(p, []byte("old"))
 	h.Write(t, &partition.Write{
 		Partition: p, Reset: true, Snapshot: &partition.Snapshot{Index: 100, Term: 4, State: []byte("then")},
-		Chunks: [][]byte{[]byte("rows")}, LogStart: 300,
+		Chunks: [][]byte{[]byte("rows")},
 		Entries: []consensus.Entry{
 			entry(101, 4), {Index: 102, Term: 4, Kind: consensus.Batch, Data: Batch(t, 300, 3, 500)},
 		},
@@ -79,8 +76,8 @@ func reset(t *testing.T, h *Harness) {
 				t.Errorf("from offset %d: %d bytes, %v", from, len(got), err)
 			}
 		}
-		if o, ok, err := h.SeekTimestamp(p, 300, 0); ok || err != nil {
-			t.Errorf("a row of the new segment says %d, %v", o, err)
+		if o, err := h.SeekTimestamp(p, 300, 303, 0); o != 300 || err != nil {
+			t.Errorf("the first record is looked for at %d, %v", o, err)
 		}
 		if of, chunk, err := h.Chunk(p, 0); string(chunk) != "rows" || of.Index != 100 || err != nil {
 			t.Errorf("chunk %q of %+v, %v", chunk, of, err)
