@@ -100,7 +100,8 @@ type Snapshot struct {
 type Write struct {
 	Partition kafka.PartitionNumber
 
-	// Entries are consecutive. They replace whatever the log holds at their first index and above.
+	// Entries are consecutive. They replace whatever the log holds at their first index and above. A record batch
+	// has the checksum of its bytes: a store may rely on that, and take any other batch for damage.
 	Entries []consensus.Entry
 	// Hard is the new hard state, nil where it did not change.
 	Hard *consensus.HardState

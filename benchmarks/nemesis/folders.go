@@ -90,7 +90,7 @@ func (h *History) acknowledged(partition int32) (last int64) {
 }
 
 func readFolder(n *cluster.Node, into map[kafka.PartitionNumber][]*replicaLog) error {
-	s, err := logstore.Open(logstore.Options{Dir: n.Data(), ReclaimEvery: -1})
+	s, err := logstore.Open(logstore.Options{Dir: n.Data(), CleanEvery: -1})
 	if err != nil {
 		return err
 	}

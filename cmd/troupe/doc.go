@@ -7,6 +7,7 @@
 //	troupe group      list, describe, delete, reset-offsets
 //	troupe cluster    status: how it is; rebalance: fill a new node; drain, unregister: take a node out of it
 //	troupe partition  recover: go on without a majority that is lost
+//	troupe log        reindex: make a data folder's index anew
 //	troupe tree       the actors of a running node
 //	troupe health     whether a node is alive and serves
 //	troupe settings   all settings, or what one of them does

@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -13,8 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"troupe/partition/logstore/recordlog"
 )
 
 // TestKill kills the server with SIGKILL at random moments while idempotent producers write at full speed, and starts
@@ -123,15 +126,22 @@ func TestKill(t *testing.T) {
 	t.Logf("%d records, %d kills", sent, rounds)
 }
 
-// tear leaves a part of a write behind the end of the newest write-ahead log, as a crash of the machine in the midst of
-// it would: bytes of which none are right, or a whole header and the beginning of what it announces.
+// tear leaves a part of a write behind the end of the record log, as a crash of the machine in the midst of it would:
+// bytes of which none are right, or the beginning of a frame that is whole elsewhere.
 func tear(t *testing.T, dir string, chance *rand.Rand) {
 	t.Helper()
-	logs, err := filepath.Glob(filepath.Join(dir, "log", "*.log"))
-	if err != nil || len(logs) == 0 {
-		t.Fatalf("no write-ahead log in %s: %v", dir, err)
+	records := filepath.Join(dir, "records")
+	log, err := recordlog.Open(recordlog.Options{FS: vfs.Default, Dir: records})
+	if err != nil {
+		t.Fatal(err)
 	}
-	f, err := os.OpenFile(logs[len(logs)-1], os.O_RDWR|os.O_APPEND, 0)
+	files := log.Files(0)
+	newest := files[len(files)-1]
+	end, err := log.Scan(newest.Base, func([]recordlog.Frame) error { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, err := os.OpenFile(filepath.Join(records, newest.Name()), os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,19 +149,10 @@ func tear(t *testing.T, dir string, chance *rand.Rand) {
 	for i := range part {
 		part[i] = byte(chance.Uint32())
 	}
-	// A chunk begins with a checksum of four bytes and the length of its payload in two (pebble/record); its header has
-	// 19 at most.
-	var head [6]byte
-	if _, err := f.ReadAt(head[:], 0); err == nil && chance.IntN(2) == 0 {
-		part = make([]byte, 6+chance.IntN(max(1, int(binary.LittleEndian.Uint16(head[4:])))))
-		if _, err := f.ReadAt(part, 0); err != nil {
-			t.Fatal(err)
-		}
+	if chance.IntN(2) == 0 {
+		_, _ = f.ReadAt(part, 0) // as much as there is
 	}
-	if _, err := f.Write(part); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Close(); err != nil {
+	if _, err := f.WriteAt(part, int64(end-newest.Base)); errors.Join(err, f.Close()) != nil {
 		t.Fatal(err)
 	}
 }

@@ -80,7 +80,7 @@ func newRoot(c *console) *cobra.Command {
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.AddCommand(newServer(c), newTopic(c), newProduce(c), newConsume(c), newGroup(c), newClusterCommands(c),
-		newPartition(c), newTree(c), newHealth(c), newSettings(c), newManual(c), newVersion(c))
+		newPartition(c), newLogCommands(c), newTree(c), newHealth(c), newSettings(c), newManual(c), newVersion(c))
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate()))
 	root.InitDefaultCompletionCmd()
 	root.InitDefaultHelpCmd()

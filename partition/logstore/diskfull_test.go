@@ -15,7 +15,7 @@ import (
 	"troupe/partition/logstore/logstoretest"
 )
 
-// A testDisk is a disk whose free space a test decides. While it is dry, writes of Pebble's find no space as long as
+// A testDisk is a disk whose free space a test decides. While it is dry, writes of the store find no space as long as
 // the ballast is there.
 type testDisk struct {
 	vfs.FS
@@ -24,14 +24,27 @@ type testDisk struct {
 	dry  atomic.Bool
 }
 
-const testDiskBytes = 1 << 30 // a unit is 16 MiB, the ballasts 64 and 96 MiB, the reserve 128
+// On this disk a file of the record log has 16 MiB, and the reserve 128.
+const (
+	testDiskBytes = 1 << 30
+	testForWrites = 24 // MiB of ballast
+	testForStart  = 16
+	testBallast   = testForWrites + testForStart
+)
+
+// sized are options that leave the sizes to the store.
+func sized(fs vfs.FS) Options {
+	o := small(fs)
+	o.FileBytes = 0
+	return o
+}
 
 func newTestDisk(free int64) *testDisk {
 	d := &testDisk{mem: vfs.NewMem()}
 	d.free.Store(free)
 	d.FS = errorfs.Wrap(d.mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		pebbles := strings.HasPrefix(op.Path, "data/log/") || strings.HasPrefix(op.Path, "data/state/")
-		if pebbles && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose && d.dry.Load() &&
+		ours := strings.HasPrefix(op.Path, "data/log/") || isOfRecordLog(op.Path)
+		if ours && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose && d.dry.Load() &&
 			d.holdsBallast() {
 			return syscall.ENOSPC
 		}
@@ -51,10 +64,10 @@ func (d *testDisk) holds(file string) bool {
 func (d *testDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	free := d.free.Load()
 	if d.holdsBallast() {
-		free -= memtableUnits * testDiskBytes / unitsOfADisk
+		free -= testForWrites << 20
 	}
 	if d.holds("BALLAST-START") {
-		free -= startUnits * testDiskBytes / unitsOfADisk
+		free -= testForStart << 20
 	}
 	return vfs.DiskUsage{TotalBytes: testDiskBytes, AvailBytes: uint64(max(0, free))}, nil
 }
@@ -80,7 +93,7 @@ func expect(t *testing.T, news chan bool, want bool) {
 // The store is full below the reserve, and has room again with a quarter more than that.
 func TestReserve(t *testing.T) {
 	d := newTestDisk(512 << 20)
-	s := open(t, small(d))
+	s := open(t, sized(d))
 	defer s.Close()
 	full, news := watch(s)
 	if full {
@@ -97,17 +110,17 @@ func TestReserve(t *testing.T) {
 	if look(512); !d.holdsBallast() {
 		t.Error("there is no ballast")
 	}
-	if look(160+128) || look(160+160) {
+	if look(testBallast+128) || look(testBallast+160) {
 		t.Error("the store is full with all of its reserve")
 	}
-	if !look(160 + 127) {
+	if !look(testBallast + 127) {
 		t.Error("the store is not full without its reserve")
 	}
 	expect(t, news, true)
-	if !look(160+128) || !look(160+159) {
+	if !look(testBallast+128) || !look(testBallast+159) {
 		t.Error("the store has room again too soon")
 	}
-	if look(160 + 160) {
+	if look(testBallast + 160) {
 		t.Error("the store is full for ever")
 	}
 	expect(t, news, false)
@@ -121,8 +134,11 @@ func TestReserveOfOnesOwn(t *testing.T) {
 	for _, c := range []struct {
 		reserve, free int64
 		full          bool
-	}{{0, 287, true}, {0, 288, false}, {10, 169, true}, {10, 170, false}, {-1, 0, false}} {
-		o := small(newTestDisk(c.free << 20))
+	}{
+		{0, testBallast + 127, true}, {0, testBallast + 128, false}, {10, testBallast + 9, true},
+		{10, testBallast + 10, false}, {-1, 0, false},
+	} {
+		o := sized(newTestDisk(c.free << 20))
 		if o.ReserveBytes = c.reserve; c.reserve > 0 {
 			o.ReserveBytes <<= 20
 		}
@@ -138,7 +154,7 @@ func TestReserveOfOnesOwn(t *testing.T) {
 // made again.
 func TestBallastForAWrite(t *testing.T) {
 	d := newTestDisk(512 << 20)
-	o := small(d)
+	o := sized(d)
 	o.OnDeath = func(err error) { t.Errorf("the store has died: %v", err) }
 	s := open(t, o)
 	defer s.Close()
@@ -146,16 +162,7 @@ func TestBallastForAWrite(t *testing.T) {
 	s.room.look()
 	d.free.Store(0)
 	d.dry.Store(true)
-	h := &logstoretest.Harness{Store: s}
-	for i := range 40 { // until Pebble needs another file
-		h.Write(t,
-			&partition.Write{
-				Partition: 1, Sync: true,
-				Entries: []consensus.Entry{
-					{Index: consensus.Index(i + 1), Term: 1, Kind: consensus.Command, Data: make([]byte, 100<<10)},
-				},
-			})
-	}
+	writeBatches(t, s, 1, 1, 3, 100<<10)
 	expect(t, news, true)
 	if d.holdsBallast() {
 		t.Error("the ballast is still there")
@@ -171,7 +178,7 @@ func TestBallastForAWrite(t *testing.T) {
 // A store is opened on a full disk, and says that it is full.
 func TestStartOnAFullDisk(t *testing.T) {
 	d := newTestDisk(512 << 20)
-	s := open(t, small(d))
+	s := open(t, sized(d))
 	h := &logstoretest.Harness{Store: s}
 	h.Write(t,
 		&partition.Write{
@@ -184,7 +191,7 @@ func TestStartOnAFullDisk(t *testing.T) {
 	}
 	d.free.Store(0)
 	d.dry.Store(true)
-	s = open(t, small(d))
+	s = open(t, sized(d))
 	defer s.Close()
 	if full, _ := watch(s); !full {
 		t.Error("the store does not say that it is full")
@@ -196,20 +203,19 @@ func TestStartOnAFullDisk(t *testing.T) {
 
 // What is kept free suits the disk.
 func TestSizes(t *testing.T) {
-	for _, c := range []struct{ disk, unit, reserve int64 }{
-		{32 << 20, 1 << 20, 8 << 20},
-		{128 << 20, 2 << 20, 16 << 20},
-		{1 << 30, 16 << 20, 128 << 20},
-		{4 << 30, 32 << 20, 256 << 20},
-		{16 << 30, 32 << 20, 16 << 30 / 20},
-		{1 << 40, 32 << 20, 1 << 30},
+	for _, c := range []struct{ disk, file, memtable, reserve int64 }{
+		{32 << 20, 1 << 20, 256 << 10, 8 << 20},
+		{128 << 20, 2 << 20, 256 << 10, 16 << 20},
+		{1 << 30, 16 << 20, 2 << 20, 128 << 20},
+		{4 << 30, 64 << 20, 4 << 20, 256 << 20},
+		{16 << 30, 128 << 20, 4 << 20, 16 << 30 / 20},
+		{1 << 40, 128 << 20, 4 << 20, 1 << 30},
 	} {
 		fs := vfs.NewMem()
 		fs.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: uint64(c.disk), AvailBytes: uint64(c.disk)})
-		s := &Store{o: Options{FS: fs}, room: newRoom(Options{FS: fs})}
-		if s.size(); s.room.unit != c.unit || s.room.reserve != c.reserve || s.o.MemTableBytes != uint64(c.unit) {
-			t.Errorf("disk %d: unit %d, reserve %d, memtable %d",
-				c.disk, s.room.unit, s.room.reserve, s.o.MemTableBytes)
+		r := newRoom(Options{FS: fs})
+		if r.size(); r.file != c.file || r.memtable != c.memtable || r.reserve != c.reserve {
+			t.Errorf("disk %d: file %d, memtable %d, reserve %d", c.disk, r.file, r.memtable, r.reserve)
 		}
 	}
 }

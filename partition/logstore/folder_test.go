@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -78,29 +79,25 @@ func TestKafkasFolder(t *testing.T) {
 	}
 }
 
-// What somebody else keeps under a name of ours stays, and nothing is written beside it.
-func TestSomebodysState(t *testing.T) {
-	for _, path := range []string{"data/state", "data/state/notes"} {
-		fs := vfs.NewMem()
+// What somebody else keeps in the folder stays, under the names of this version and of earlier ones too.
+func TestSomebodysFiles(t *testing.T) {
+	fs := vfs.NewMem()
+	paths := []string{"data/state/notes", "data/records/notes.log"}
+	for _, path := range paths {
 		if err := fs.MkdirAll(fs.PathDir(path), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		f, err := fs.Create(path, vfs.WriteCategoryUnspecified)
-		if err != nil {
+		overwrite(t, fs, path, 0)
+	}
+	for range 2 {
+		s := open(t, small(fs))
+		if err := errors.Join(s.Clean(t.Context()), s.Close()); err != nil {
 			t.Fatal(err)
 		}
-		f.Close()
-		if s, err := Open(small(fs)); err == nil {
-			s.Close()
-			t.Errorf("%s: the folder is taken", path)
-		} else if !strings.Contains(err.Error(), "open data folder data: it has something named state") {
-			t.Errorf("%s: %v", path, err)
-		}
+	}
+	for _, path := range paths {
 		if _, err := fs.Stat(path); err != nil {
 			t.Error(err)
-		}
-		if there, err := fs.List("data"); err != nil || len(there) != 1 {
-			t.Errorf("%s: in the folder there are %v, %v", path, there, err)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"troupe/partition"
@@ -201,8 +200,8 @@ func TestBeginAnew(t *testing.T) {
 	if err := s.Join("abc", 9); err != nil || former() != nil {
 		t.Errorf("it belongs to the cluster again, and was %+v, %v", former(), err)
 	}
-	before := []byte(`{"format":2,"store":"s","cluster":"abc","node":3}`) // it has registered
-	if err := s.log.Set([]byte{metaKey}, before, pebble.Sync); err != nil {
+	s.BeginAnew(false, 0) // it has no replica of the metadata again
+	if _, err := s.Mark(); err != nil {
 		t.Fatal(err)
 	}
 	s.Close()

@@ -2,7 +2,6 @@ package logstore
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -12,50 +11,37 @@ import (
 	"troupe/partition/kafka"
 )
 
-// Load returns what is stored of a partition; see partition.Store.
+// Load returns what is stored of a partition; see partition.Log.
 func (s *Store) Load(p kafka.PartitionNumber) (*partition.Stored, error) {
-	if err := s.enter(); err != nil {
+	if err := s.await(); err != nil {
 		return nil, err
 	}
-	defer s.users.Done()
-	if err := s.barrier(); err != nil {
+	var out *partition.Stored
+	err := s.view(p, func(v *view) {
+		out = &partition.Stored{
+			Hard: v.hard, Snapshot: v.readSnapshot(), Last: v.last, LastTerm: v.lastTerm,
+			Checkpoint: v.row(key(checkpointKey, p)),
+		}
+	})
+	if err != nil {
 		return nil, err
-	}
-	out := &partition.Stored{}
-	if row, err := get(s.log, key(hardKey, p), 24); err != nil {
-		return nil, s.unread(err)
-	} else if row != nil {
-		row = append(row, make([]byte, max(0, hardBytes-len(row)))...) // what an earlier version has not written
-		out.Hard = partition.HardStateOf{Known: true, HardState: consensus.HardState{
-			Term: consensus.Term(binary.BigEndian.Uint64(row)), Vote: binary.BigEndian.Uint64(row[8:]),
-			Commit:  consensus.Index(binary.BigEndian.Uint64(row[16:])),
-			Replica: binary.BigEndian.Uint64(row[24:]), Since: consensus.Term(binary.BigEndian.Uint64(row[32:])),
-		}}
-	}
-	var err error
-	if out.Snapshot, err = snapshotOf(s.log, p); err != nil {
-		return nil, s.unread(err)
-	}
-	if out.Last, out.LastTerm, err = s.lastOnDisk(p); err != nil {
-		return nil, err
-	}
-	s.setLast(p, out.Last)
-	if out.Last < out.Snapshot.Index {
-		out.Last, out.LastTerm = out.Snapshot.Index, out.Snapshot.Term
-	}
-	if out.Checkpoint, err = get(s.state, key(checkpointKey, p), 0); err != nil {
-		return nil, s.unread(err)
-	}
-	if out.Snapshot.Index > 0 {
-		s.addGarbage(p, garbage{below: out.Snapshot.Index + 1}) // a crash may have come before the rows went
 	}
 	return out, nil
 }
 
-func snapshotOf(db pebble.Reader, p kafka.PartitionNumber) (partition.Snapshot, error) {
-	row, err := get(db, key(snapshotKey, p), 16)
-	if err != nil || row == nil {
-		return partition.Snapshot{}, err
+func (v *view) readSnapshot() partition.Snapshot {
+	snapshot, err := decodeSnapshot(v.partition, v.row(key(snapshotKey, v.partition)))
+	v.fail(err)
+	return snapshot
+}
+
+// decodeSnapshot reads a snapshot's row, which is nil for a log that has none.
+func decodeSnapshot(p kafka.PartitionNumber, row []byte) (partition.Snapshot, error) {
+	switch {
+	case row == nil:
+		return partition.Snapshot{}, nil
+	case len(row) < 16:
+		return partition.Snapshot{}, fmt.Errorf("the snapshot of partition %d is too short: %w", p, ErrDamaged)
 	}
 	return partition.Snapshot{
 		Index: consensus.Index(binary.BigEndian.Uint64(row)), Term: consensus.Term(binary.BigEndian.Uint64(row[8:])),
@@ -63,94 +49,55 @@ func snapshotOf(db pebble.Reader, p kafka.PartitionNumber) (partition.Snapshot, 
 	}, nil
 }
 
-// barrier waits until everything that was handed in is durable.
-func (s *Store) barrier() error {
-	done := make(chan error, 1)
-	s.enqueue(request{done: func(err error) { done <- err }, write: &partition.Write{}})
-	return <-done
-}
-
-// get returns a copy of a row, nil where there is none. A row that is too short is damaged.
-func get(db pebble.Reader, k []byte, least int) ([]byte, error) {
-	v, closer, err := db.Get(k)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer closer.Close()
-	if len(v) < least {
-		return nil, fmt.Errorf("row %x has %d bytes, at least %d were expected: %w",
-			k, len(v), least, pebble.ErrCorruption)
-	}
-	return append(make([]byte, 0, len(v)), v...), nil
-}
-
-// lastOnDisk returns the index and term of a partition's newest entry.
-func (s *Store) lastOnDisk(p kafka.PartitionNumber) (consensus.Index, consensus.Term, error) {
-	var e consensus.Entry
-	_, err := rowsOf(entryKey, p).seek(s.log, (*pebble.Iterator).Last, func(it *pebble.Iterator) (err error) {
-		e, err = decodeEntry(it)
-		return err
-	})
-	return e.Index, e.Term, s.unread(err)
-}
-
 // Partitions lists the partitions that have a hard state, which every replica writes before anything else.
 func (s *Store) Partitions() ([]kafka.PartitionNumber, error) {
-	if err := s.enter(); err != nil {
+	if err := s.await(); err != nil {
 		return nil, err
 	}
-	defer s.users.Done()
-	if err := s.barrier(); err != nil {
-		return nil, err
-	}
-	var out []kafka.PartitionNumber
-	for it, err := range hardStates.rows(s.log) {
-		if err != nil {
-			return nil, s.unread(err)
-		}
-		out = append(out, kafka.PartitionNumber(binary.BigEndian.Uint32(it.Key()[1:])))
-	}
-	return out, nil
+	return s.index.partitions(func(l *partitionLog) bool { return l.hard.Known }), nil
 }
 
-// hardStates are those of all partitions, in the order of their numbers.
-var hardStates = span{[]byte{hardKey}, []byte{hardKey + 1}}
-
-// Chunks hands out the machine's rows that belong to the snapshot; see partition.Store.
+// Chunks hands out the machine's rows that belong to the snapshot; see partition.Log.
 func (s *Store) Chunks(p kafka.PartitionNumber, yield func([]byte) error) error {
-	if err := s.enter(); err != nil {
+	var refused error
+	err := s.view(p, func(v *view) {
+		for n := uint64(0); n < v.chunks && refused == nil; n++ {
+			if chunk := v.chunk(n); v.err == nil {
+				refused = yield(chunk)
+			}
+		}
+	})
+	if err != nil {
 		return err
 	}
-	defer s.users.Done()
-	for it, err := range rowsOf(chunkKey, p).rows(s.log) {
-		if err != nil {
-			return s.unread(err)
-		}
-		v, err := it.ValueAndErr()
-		if err != nil {
-			return s.unread(err)
-		}
-		if err := yield(append([]byte(nil), v...)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return refused
 }
 
-// Chunk returns one of the machine's chunks of rows; see partition.Store.
+// Chunk returns one of the machine's chunks of rows; see partition.Log.
 func (s *Store) Chunk(p kafka.PartitionNumber, n int) (of partition.Snapshot, chunk []byte, err error) {
-	if err := s.enter(); err != nil {
-		return of, nil, err
+	err = s.view(p, func(v *view) {
+		if of = v.readSnapshot(); uint64(n) < v.chunks {
+			chunk = v.chunk(uint64(n))
+		}
+	})
+	return of, chunk, err
+}
+
+func (v *view) chunk(n uint64) []byte {
+	chunk := v.row(key(chunkKey, v.partition, n))
+	if chunk == nil {
+		v.fail(fmt.Errorf("chunk %d of partition %d is missing: %w", n, v.partition, ErrDamaged))
+	}
+	return chunk
+}
+
+// SaveCheckpoint notes a partition's state; see partition.Cache.
+func (s *Store) SaveCheckpoint(p kafka.PartitionNumber, state []byte) {
+	if s.enter() != nil {
+		return
 	}
 	defer s.users.Done()
-	view := s.log.NewSnapshot()
-	defer view.Close()
-	if of, err = snapshotOf(view, p); err != nil {
-		return of, nil, s.unread(err)
-	}
-	chunk, err = get(view, key(chunkKey, p, uint64(n)), 0)
-	return of, chunk, s.unread(err)
+	b := s.index.db.NewBatch()
+	must(b.Set(key(checkpointKey, p), state, nil))
+	_ = s.commitBatch(s.index.db, b, pebble.NoSync) // everybody is told
 }

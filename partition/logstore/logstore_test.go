@@ -1,12 +1,10 @@
 package logstore
 
 import (
-	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-
 	randv2 "math/rand/v2"
+	"path/filepath"
 	"reflect"
 	"runtime"
 	"strings"
@@ -27,7 +25,7 @@ import (
 )
 
 func small(fs vfs.FS) Options {
-	return Options{Dir: "data", FS: fs, CacheBytes: 1 << 20, MemTableBytes: 1 << 20, ReclaimEvery: -1}
+	return Options{Dir: "data", FS: fs, CacheBytes: 1 << 20, FileBytes: 64 << 10, CleanEvery: -1}
 }
 
 func open(t testing.TB, o Options) *Store {
@@ -39,34 +37,104 @@ func open(t testing.TB, o Options) *Store {
 	return s
 }
 
+// disks are the ways in which files are written. The second is that of Linux, and the third that of all other systems.
+var disks = map[string]func(t *testing.T) Options{
+	"memory":     func(*testing.T) Options { return small(vfs.NewMem()) },
+	"direct":     func(t *testing.T) Options { return in(t.TempDir(), vfs.Default) },
+	"page cache": func(t *testing.T) Options { return in(t.TempDir(), portableFS{vfs.Default}) },
+}
+
+func in(dir string, fs vfs.FS) Options {
+	o := small(fs)
+	o.Dir, o.ReserveBytes = dir, -1
+	return o
+}
+
+// A portableFS hides the descriptors of the record log's files, which so get no O_DIRECT and no allocation.
+type portableFS struct{ vfs.FS }
+
+type portableFile struct{ vfs.File }
+
+func (portableFile) Fd() uintptr { return vfs.InvalidFd }
+
+func portable(f vfs.File, err error) (vfs.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return portableFile{f}, nil
+}
+
+func (fs portableFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	return portable(fs.FS.Create(name, c))
+}
+
+func (fs portableFS) Open(name string, _ ...vfs.OpenOption) (vfs.File, error) {
+	return portable(fs.FS.Open(name))
+}
+
+func (fs portableFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, _ ...vfs.OpenOption) (vfs.File, error) {
+	return portable(fs.FS.OpenReadWrite(name, c))
+}
+
+// isOfRecordLog tells whether a path is that of a file of the record log.
+func isOfRecordLog(path string) bool {
+	return filepath.Base(filepath.Dir(path)) == recordsDir && filepath.Ext(path) == ".log"
+}
+
 func TestConformance(t *testing.T) {
-	logstoretest.Conformance(t, func(t *testing.T) *logstoretest.Harness {
-		var failing atomic.Bool
-		fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
-			if failing.Load() && op.Kind == errorfs.OpFileSyncData && strings.HasSuffix(op.Path, ".log") {
-				return errors.New("injected")
-			}
-			return nil
-		}))
-		s := open(t, small(fs))
-		t.Cleanup(func() {
-			if s.Err() == nil {
-				s.Close()
-			}
+	for name, disk := range disks {
+		t.Run(name, func(t *testing.T) {
+			logstoretest.Conformance(t, func(t *testing.T) *logstoretest.Harness { return harness(t, disk(t)) })
 		})
-		return &logstoretest.Harness{
-			Store:    s,
-			Reclaim:  func() error { return s.Reclaim(context.Background()) },
-			FailSync: func() { failing.Store(true) },
-			Reopen: func() partition.Store {
-				if err := s.Close(); err != nil {
-					t.Fatal(err)
-				}
-				s = open(t, small(fs))
-				return s
-			},
+	}
+}
+
+func harness(t *testing.T, o Options) *logstoretest.Harness {
+	var failing atomic.Bool
+	o.FS = errorfs.Wrap(o.FS, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if failing.Load() && op.Kind == errorfs.OpFileSyncData && isOfRecordLog(op.Path) {
+			return errors.New("injected")
 		}
-	})
+		return nil
+	}))
+	s := open(t, o)
+	t.Cleanup(func() { s.Close() })
+	return &logstoretest.Harness{
+		Store:    s,
+		Clean:    func() error { return s.Clean(t.Context()) },
+		FailSync: func() { failing.Store(true) },
+		Reopen: func() partition.Store {
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+			s = open(t, o)
+			return s
+		},
+	}
+}
+
+// batchAt is an entry with a batch of one record, whose offset is one less than the index.
+func batchAt(t testing.TB, i consensus.Index, bytes int) consensus.Entry {
+	return consensus.Entry{
+		Index: i, Term: 1, Kind: consensus.Batch, Data: logstoretest.Batch(t, kafka.Offset(i-1), 1, bytes),
+	}
+}
+
+// write makes a write durable.
+func write(t testing.TB, s *Store, w partition.Write) {
+	t.Helper()
+	(&logstoretest.Harness{Store: s}).Write(t, &w)
+}
+
+// writeBatches writes the entries from lo to hi, both included, one by one.
+func writeBatches(t testing.TB, s *Store, p kafka.PartitionNumber, lo, hi consensus.Index, bytes int) {
+	t.Helper()
+	for i := lo; i <= hi; i++ {
+		write(t, s, partition.Write{
+			Partition: p, Hard: &consensus.HardState{Term: 1, Commit: i - 1},
+			Entries: []consensus.Entry{batchAt(t, i, bytes)},
+		})
+	}
 }
 
 func TestCrashes(t *testing.T) {
@@ -76,21 +144,16 @@ func TestCrashes(t *testing.T) {
 	}
 	for seed := range seeds {
 		logstoretest.Crashes(t, uint64(seed), func(t *testing.T) *logstoretest.Crasher {
-			return pebbleCrasher(t, vfs.NewCrashableMem())
+			return crasher(t, vfs.NewCrashableMem())
 		})
 	}
 }
 
-func TestUnsyncedWritesMayBeLost(t *testing.T) {
-	logstoretest.Unsynced(t,
-		func(t *testing.T) *logstoretest.Crasher { return pebbleCrasher(t, vfs.NewCrashableMem()) })
-}
-
-func pebbleCrasher(t *testing.T, fs *vfs.MemFS) *logstoretest.Crasher {
+func crasher(t *testing.T, fs *vfs.MemFS) *logstoretest.Crasher {
 	s := open(t, small(fs))
 	return &logstoretest.Crasher{
 		Store:  s,
-		Settle: func() { _ = s.barrier() },
+		Settle: func() { _ = s.await() },
 		Crash: func(r *randv2.Rand) (*logstoretest.Crasher, error) {
 			clone := fs.CrashClone(vfs.CrashCloneCfg{
 				UnsyncedDataPercent: r.IntN(101), RNG: randv2.New(randv2.NewPCG(r.Uint64(), 1)),
@@ -100,32 +163,8 @@ func pebbleCrasher(t *testing.T, fs *vfs.MemFS) *logstoretest.Crasher {
 			if err := s.Close(); err != nil {
 				return nil, err
 			}
-			return pebbleCrasher(t, clone), nil
+			return crasher(t, clone), nil
 		},
-	}
-}
-
-// What we rely on of a function that Pebble calls experimental: the error of a failed sync is returned, and the batch
-// is readable before.
-func TestSyncWaitReturnsTheError(t *testing.T) {
-	var failing atomic.Bool
-	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if failing.Load() && op.Kind == errorfs.OpFileSyncData {
-			return errors.New("injected")
-		}
-		return nil
-	}))
-	s := open(t, small(fs))
-	failing.Store(true)
-	b := s.log.NewBatch()
-	if err := b.Set([]byte("k"), []byte("v"), nil); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.log.ApplyNoSyncWait(b, pebble.Sync); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.SyncWait(); err == nil || !strings.Contains(err.Error(), "injected") {
-		t.Errorf("SyncWait: %v", err)
 	}
 }
 
@@ -134,7 +173,7 @@ func TestSyncWaitReturnsTheError(t *testing.T) {
 func TestFailedFlushIsTheEnd(t *testing.T) {
 	var failing atomic.Bool
 	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if failing.Load() && op.Kind == errorfs.OpFileWrite && !strings.HasSuffix(op.Path, ".log") {
+		if failing.Load() && op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ".sst") {
 			return errors.New("injected")
 		}
 		return nil
@@ -145,10 +184,8 @@ func TestFailedFlushIsTheEnd(t *testing.T) {
 	s := open(t, o)
 	failing.Store(true)
 	deadline := time.After(20 * time.Second)
-	for i := 0; ; i++ {
-		s.Append(&partition.Write{Partition: 1, Sync: true, Entries: []consensus.Entry{{
-			Index: consensus.Index(i + 1), Term: 1, Kind: consensus.Batch,
-			Data: logstoretest.Batch(t, kafka.Offset(i*16), 16, 64<<10)}}})
+	for {
+		go s.SaveCheckpoint(1, make([]byte, 32<<10)) // which may wait for ever
 		select {
 		case err := <-died:
 			if !strings.Contains(err.Error(), "injected") {
@@ -172,9 +209,9 @@ func TestDiskFull(t *testing.T) {
 		}
 	}
 	for name, hit := range map[string]func(path string) bool{
-		"tables of the log": in("log", ".sst"), "blobs of the log": in("log", ".blob"),
-		"write-ahead log of the log": in("log", ".log"), "manifest of the log": in("log", "MANIFEST"),
-		"tables of the state": in("state", ".sst"), "write-ahead log of the state": in("state", ".log"),
+		"tables of the index": in(indexDir, ".sst"), "blobs of the index": in(indexDir, ".blob"),
+		"write-ahead log of the index": in(indexDir, ".log"), "manifest of the index": in(indexDir, "MANIFEST"),
+		"record log": in(recordsDir, ".log"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			var full atomic.Bool
@@ -220,56 +257,6 @@ func TestDiskFull(t *testing.T) {
 				t.Error(err)
 			}
 		})
-	}
-}
-
-// Damage in the midst of what was synced is an error, not an early end: also in the first write-ahead log of a folder.
-func TestDamagedLogIsAnError(t *testing.T) {
-	mem := vfs.NewCrashableMem()
-	s := open(t, small(mem))
-	h := &logstoretest.Harness{Store: s}
-	for i := range 100 {
-		h.Write(t,
-			&partition.Write{
-				Partition: 1, Sync: true,
-				Entries: []consensus.Entry{
-					{Index: consensus.Index(i + 1), Term: 1, Kind: consensus.Command, Data: make([]byte, 1000)},
-				},
-			})
-	}
-	clone := mem.CrashClone(vfs.CrashCloneCfg{})
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	names, err := clone.List("data/log")
-	if err != nil {
-		t.Fatal(err)
-	}
-	damaged := 0
-	for _, name := range names {
-		f, err := clone.OpenReadWrite("data/log/"+name, vfs.WriteCategoryUnspecified)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if info, err := f.Stat(); err == nil && strings.HasSuffix(name, ".log") && info.Size() > 50_000 {
-			damaged++
-			if _, err := f.WriteAt([]byte("XXXX"), 10_000); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := f.Close(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if damaged == 0 {
-		t.Fatal("nothing was damaged")
-	}
-	if s, err = Open(small(clone)); err != nil {
-		return
-	}
-	defer s.Close()
-	if got, err := s.Load(1); err == nil {
-		t.Errorf("of 100 entries %d are there, and nobody says so", got.Last)
 	}
 }
 
@@ -347,7 +334,7 @@ func TestIdentity(t *testing.T) {
 		}
 	}
 	s = open(t, o)
-	if err := s.log.Set([]byte{metaKey}, []byte(`{"format":99}`), pebble.Sync); err != nil {
+	if err := s.index.db.Set([]byte{metaKey}, []byte(`{"format":99}`), pebble.Sync); err != nil {
 		t.Fatal(err)
 	}
 	s.Close()
@@ -399,108 +386,6 @@ func TestNodeIDOfAFolderWithoutReplica(t *testing.T) {
 	s.Close()
 }
 
-// A folder of format 1 is read, and refused by what reads format 1 only from then on.
-func TestFolderOfFormat1(t *testing.T) {
-	fs := vfs.NewMem()
-	s := open(t, small(fs))
-	h := &logstoretest.Harness{Store: s}
-	h.Write(t, &partition.Write{Partition: 1, Sync: true, Hard: &consensus.HardState{Term: 4}})
-	of1 := []byte(`{"format":1,"store":"s","cluster":"c","node":3}`)
-	if err := s.log.Set([]byte{metaKey}, of1, pebble.Sync); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.log.Set(key('C', 1), []byte("\x00\x00\x00\x00\x00\x00\x00\x07\x08\x01"), pebble.Sync); err != nil {
-		t.Fatal(err)
-	}
-	for range 2 {
-		s.Close()
-		s = open(t, small(fs))
-		// A cluster of that format was one node.
-		if id := s.Identity(); !reflect.DeepEqual(id,
-			Identity{Format: Format, StoreID: "s", ClusterID: "c", NodeID: 3, Replica: 1, Marks: []uint64{0}}) {
-			t.Errorf("%+v", id)
-		}
-		row, err := get(s.log, []byte{metaKey}, 0)
-		if err != nil || !strings.Contains(string(row), fmt.Sprintf(`"format":%d`, Format)) {
-			t.Errorf("the identity's row is %s, %v", row, err)
-		}
-		if got, err := s.Load(1); err != nil || got.Hard.Term != 4 {
-			t.Errorf("%+v, %v", got, err)
-		}
-	}
-	if err := s.log.Set([]byte{metaKey}, of1, pebble.Sync); err != nil {
-		t.Fatal(err)
-	}
-	s.Close()
-	o := small(fs)
-	o.NodeID = 4
-	if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "node 3") {
-		t.Errorf("another node opens it: %v", err)
-	}
-}
-
-// A cache that belongs to another log is thrown away, and with it what it says.
-func TestForeignStateIsThrownAway(t *testing.T) {
-	fs := vfs.NewMem()
-	s := open(t, small(fs))
-	s.SaveCheckpoint(1, []byte("old"))
-	if err := s.state.Set([]byte{metaKey}, []byte("somebody else"), pebble.Sync); err != nil {
-		t.Fatal(err)
-	}
-	s.Close()
-	s = open(t, small(fs))
-	defer s.Close()
-	if got, err := s.Load(1); err != nil || got.Checkpoint != nil {
-		t.Errorf("%q, %v", got.Checkpoint, err)
-	}
-}
-
-// Space comes back: on disk, what retention lets go is gone after Reclaim.
-func TestReclaimGivesSpaceBack(t *testing.T) {
-	dir := t.TempDir()
-	o := Options{Dir: dir, MemTableBytes: 1 << 20, CacheBytes: 1 << 20, ReclaimEvery: -1}
-	s := open(t, o)
-	defer s.Close()
-	h := &logstoretest.Harness{Store: s}
-	for i := range 40 {
-		h.Write(t, &partition.Write{Partition: 1, Entries: []consensus.Entry{{
-			Index: consensus.Index(i + 1), Term: 1, Kind: consensus.Batch,
-			Data: logstoretest.Batch(t, kafka.Offset(i*16), 16, 64<<10)}}})
-	}
-	if err := s.log.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	before := s.log.Metrics().DiskSpaceUsage()
-	h.Write(t, &partition.Write{Partition: 1, Snapshot: &partition.Snapshot{Index: 38, Term: 1}})
-	if err := s.Reclaim(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	// Files that nothing refers to any more are deleted in the background.
-	for deadline := time.Now().Add(20 * time.Second); s.log.Metrics().DiskSpaceUsage() > before/3; time.Sleep(10 *
-		time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d bytes are used, %d before\n%s", s.log.Metrics().DiskSpaceUsage(), before, s.log.Metrics())
-		}
-	}
-	if got, err := h.Read(1, 38*16, 40*16, 8<<20, true, nil); err != nil || len(got) < 2<<20 {
-		t.Errorf("what is left has %d bytes, %v", len(got), err)
-	}
-}
-
-func TestDamagedRowIsAnError(t *testing.T) {
-	s := open(t, small(vfs.NewMem()))
-	defer s.Close()
-	row := binary.BigEndian.AppendUint64(nil, 1)
-	row = append(row, byte(consensus.Batch))
-	if err := s.log.Set(entryAt(5, 1), append(row, make([]byte, 100)...), pebble.Sync); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Read(5, 0, 10, 1000, true, nil); err == nil ||
-		!strings.Contains(err.Error(), "entry 1 of partition 5") {
-		t.Errorf("%v", err)
-	}
-}
-
 func BenchmarkAppend(b *testing.B) {
 	for _, c := range []struct{ partitions, size int }{{1, 1 << 10}, {6, 64 << 10}, {100, 1 << 10}} {
 		b.Run(fmt.Sprintf("%d partitions of %d B", c.partitions, c.size), func(b *testing.B) {
@@ -525,31 +410,7 @@ func BenchmarkAppend(b *testing.B) {
 					},
 				})
 			}
-			_ = s.barrier()
+			_ = s.await()
 		})
-	}
-}
-
-// An earlier version has not noted whose log it wrote.
-func TestHardStateOfAnEarlierVersion(t *testing.T) {
-	s := open(t, small(vfs.NewMem()))
-	defer s.Close()
-	row := make([]byte, 24)
-	row[7], row[15], row[23] = 4, 2, 9
-	if err := s.log.Set(key(hardKey, 1), row, pebble.Sync); err != nil {
-		t.Fatal(err)
-	}
-	held, err := s.Load(1)
-	want := partition.HardStateOf{
-		HardState: consensus.HardState{Term: 4, Vote: 2, Commit: 9}, Known: true,
-	}
-	if err != nil || held.Hard != want {
-		t.Errorf("%+v, %v, want %+v", held, err, want)
-	}
-	h := &logstoretest.Harness{Store: s}
-	want.Replica, want.Since = 3, 7
-	h.Write(t, &partition.Write{Partition: 1, Sync: true, Hard: &want.HardState})
-	if held, err = s.Load(1); err != nil || held.Hard != want {
-		t.Errorf("%+v, %v, want %+v", held, err, want)
 	}
 }

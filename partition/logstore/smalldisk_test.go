@@ -3,6 +3,7 @@ package logstore
 import (
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -158,6 +159,19 @@ func (d *smallDisk) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs
 	return &openFile{File: f, disk: d, of: d.files[to]}, nil
 }
 
+func (d *smallDisk) OpenReadWrite(name string, c vfs.DiskWriteCategory, _ ...vfs.OpenOption) (vfs.File, error) {
+	f, err := d.MemFS.OpenReadWrite(name, c)
+	if err != nil {
+		return nil, err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.files[name] == nil {
+		d.files[name] = &smallFile{}
+	}
+	return &openFile{File: f, disk: d, of: d.files[name]}, nil
+}
+
 // An openFile is written from its start on.
 type openFile struct {
 	vfs.File
@@ -173,6 +187,13 @@ func (f *openFile) Write(b []byte) (int, error) {
 	n, err := f.File.Write(b)
 	f.size += int64(n)
 	return n, err
+}
+
+func (f *openFile) WriteAt(b []byte, at int64) (int, error) {
+	if err := f.disk.take(f.of, at+int64(len(b))); err != nil {
+		return 0, err
+	}
+	return f.File.WriteAt(b, at)
 }
 
 func (f *openFile) Preallocate(offset, length int64) error {
@@ -200,14 +221,11 @@ func (s stalled) Log(keyvals ...any) error {
 func TestStartOnAFullDiskWithFullMemtables(t *testing.T) {
 	d := newSmallDisk(vfs.NewCrashableMem(), 64<<20, 64<<20)
 	full, dead := make(stalled, 1), make(chan error, 1)
-	o := small(d)
+	o := sized(d)
 	o.Logger, o.OnDeath = full, func(err error) { dead <- err }
 	s := open(t, o)
 	s.room.look()
 	d.set(func() { d.stuck = true })
-	for range 5 { // those of the cache are nearly full
-		s.SaveCheckpoint(1, make([]byte, 40<<10))
-	}
 	acknowledged := writeUntil(t, s, full)
 	d.set(func() { d.free, d.greedy = 0, true })
 	unspent := d.killed()
@@ -222,7 +240,7 @@ func TestStartOnAFullDiskWithFullMemtables(t *testing.T) {
 
 	start := func(what string, d *smallDisk) *Store {
 		t.Helper()
-		s, err := Open(small(d))
+		s, err := Open(sized(d))
 		if err != nil {
 			t.Fatalf("%s: %v", what, err)
 		}
@@ -240,14 +258,16 @@ func TestStartOnAFullDiskWithFullMemtables(t *testing.T) {
 	start("others have filled the disk again", again).Close()
 }
 
-// writeUntil writes entries until the memtables are full, and returns the index of the last one that is acknowledged.
+// writeUntil writes entries, each with a snapshot for the index, until the memtables are full,
+// and returns the index of the last one that is acknowledged.
 func writeUntil(t *testing.T, s *Store, full stalled) (acknowledged consensus.Index) {
 	t.Helper()
 	done := make(chan error, 1)
 	for i := consensus.Index(1); ; i++ {
-		e := consensus.Entry{Index: i, Term: 1, Kind: consensus.Command, Data: make([]byte, 200<<10)}
+		e := consensus.Entry{Index: i, Term: 1, Kind: consensus.Command, Data: make([]byte, 100)}
 		s.Append(&partition.Write{
 			Partition: 1, Sync: true, Entries: []consensus.Entry{e}, Done: func(err error) { done <- err },
+			Snapshot: &partition.Snapshot{Index: i - 1, Term: 1, State: make([]byte, 50<<10)},
 		})
 		select {
 		case err := <-done:
@@ -257,6 +277,55 @@ func writeUntil(t *testing.T, s *Store, full stalled) (acknowledged consensus.In
 			acknowledged = i
 		case <-full:
 			return acknowledged
+		}
+	}
+}
+
+// Others have taken every byte of the disk. The cleaner empties files all the same, with the space of the ballast.
+func TestCleaningOnAFullDisk(t *testing.T) {
+	d := newSmallDisk(vfs.NewMem(), 64<<20, 64<<20)
+	o := sized(d)
+	o.OnDeath = func(err error) { t.Errorf("the store has died: %v", err) }
+	s := open(t, o)
+	defer s.Close()
+	for i := consensus.Index(1); i <= 400; i++ {
+		writeBatches(t, s, 1, i, i, 20<<10)
+		writeBatches(t, s, 2, i, i, 30<<10)
+	}
+	letGo(t, s, 1, 400)
+	d.await(t, "data/BALLAST")
+	d.set(func() { d.free = 0 })
+	s.room.look()
+	if err := s.Clean(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if free, _ := s.Disk(); free < 6<<20 {
+		t.Errorf("%d bytes are free after 8 MiB were let go", free)
+	}
+	expectBatches(t, s, 2, 1, 400)
+}
+
+// A disk that has no room for another dump of the index gets its space back, and the dump once there is room.
+func TestDumpGivesWayOnAFullDisk(t *testing.T) {
+	d := newSmallDisk(vfs.NewMem(), 64<<20, 64<<20)
+	s := open(t, sized(d))
+	defer s.Close()
+	chunks := slices.Repeat([][]byte{make([]byte, 100<<10)}, 50)
+	write(t, s, partition.Write{Partition: 2, Snapshot: &partition.Snapshot{Index: 1, Term: 1}, Chunks: chunks})
+	writeBatches(t, s, 1, 1, 250, 100<<10)
+	letGo(t, s, 1, 250)
+	if err := s.index.db.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	d.await(t, "data/BALLAST")
+	d.set(func() { d.free = 0 })
+	for _, want := range []bool{false, true} {
+		if err := s.Clean(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		free, _ := s.Disk()
+		if _, err := d.Stat(s.dumpFile()); (err == nil) != want || free < 15<<20 {
+			t.Fatalf("%d bytes are free, and the dump: %v", free, err)
 		}
 	}
 }

@@ -5,24 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"io"
 	mathrand "math/rand/v2"
-	"path/filepath"
-	"regexp"
-	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/go-kit/log"
 	"github.com/go-kit/log/level"
 
 	"troupe/partition"
-	"troupe/partition/consensus"
 	"troupe/partition/kafka"
+	"troupe/partition/logstore/recordlog"
 )
 
 var _ partition.Store = (*Store)(nil)
@@ -42,222 +37,130 @@ type Options struct {
 	OnSync  func(time.Duration)
 	OnGroup func(writes, bytes int)
 
-	CacheBytes    int64  // shared by both databases; 0: 64 MiB
-	MemTableBytes uint64 // of the log database; 0: 32 MiB, less on a small disk
+	CacheBytes int64 // of the index; 0: 32 MiB
+	FileBytes  int64 // of a file of the record log, a multiple of 4 KiB; 0: 128 MiB, less on a small disk
 	// ReserveBytes is how much of the disk is kept free: with less the store is full, see WatchFull. 0: what suits the
 	// disk; negative: nothing.
 	ReserveBytes int64
-	// OpenFilesMax is about how many files each of the two databases keeps open; 0: 20,000.
+	// OpenFilesMax is about how many files the index keeps open; 0: 20,000.
 	OpenFilesMax int
-	ReclaimEvery time.Duration // 0: 10 s; negative: only when Reclaim is called
+	CleanEvery   time.Duration // 0: 10 s; negative: only when Clean is called
+	// Reindex has the index made anew from the record log, whatever has become of the one that is there. That one stays
+	// where it fails.
+	Reindex bool
 }
-
-// The folders, in the data folder, of its two databases: that which has the identity and the records, and the cache of
-// what can be computed again.
-const (
-	logDir   = "log"
-	stateDir = "state"
-)
 
 // A Store is an open data folder. Its methods may be called from any goroutine; see partition.Store.
 type Store struct {
-	o        Options
-	lock     interface{ Close() error }
-	log      *pebble.DB
-	state    *pebble.DB
-	room     *room
-	identity Identity // guarded by mu
-	cancel   context.CancelFunc
-	running  sync.WaitGroup
+	o       Options
+	lock    io.Closer
+	room    *room
+	records *recordlog.Log
+	writer  *recordlog.Writer
+	index   *index
+	cleaner cleaner
+	cancel  context.CancelFunc
+	running sync.WaitGroup
 
+	identity    Identity   // guarded by mu
 	identifying sync.Mutex // held while the identity changes
 	anew        bool       // the folder has become another store (BeginAnew), and the disk does not know yet
 	isOlder     bool       // this process has proved that the folder is an older copy (NoteOlderCopy)
 	process     uint32     // random, in the marks that the folder gets from this process
 
-	queue  queue
-	syncs  chan *group
-	flying atomic.Int32
+	queue   queue
+	syncs   chan *group
+	flying  atomic.Int32 // groups that are written and not reported
+	saveDue chan struct{}
+	saving  sync.Mutex // held while the index is saved
 
 	mu      sync.Mutex
 	closing bool           // nobody enters any more
 	users   sync.WaitGroup // who has entered
-
-	dead  error
-	died  chan struct{}                             // closed when dead is set
-	lasts map[kafka.PartitionNumber]consensus.Index // used by the committer; guarded for Load
-
-	reclaiming sync.Mutex // held by one Reclaim at a time
-	deleted    []span     // and still to be compacted
-	deleting   sync.Mutex // held while garbage is deleted, and when a drop is noted
-	reclaimMu  sync.Mutex
-	garbage    map[kafka.PartitionNumber]garbage
+	dead    error
+	died    chan struct{} // closed when dead is set
 }
 
 // ErrClosed is what a closed store answers.
 var ErrClosed = errors.New("the store is closed")
 
-// Open opens a data folder, or makes one. It fails where another process uses the folder, where a newer version
-// wrote it, and where it belongs to another node or cluster, or to Apache Kafka.
+// Open opens a data folder, or makes one. It fails where another process uses the folder, where a newer version wrote
+// it, where it belongs to another node or cluster, or to Apache Kafka, and where what a start reads is damaged.
 func Open(o Options) (*Store, error) {
 	o.FS, o.Logger = cmp.Or(o.FS, vfs.Default), cmp.Or(o.Logger, log.NewNopLogger())
-	o.CacheBytes, o.ReclaimEvery = cmp.Or(o.CacheBytes, 64<<20), cmp.Or(o.ReclaimEvery, 10*time.Second)
+	o.CacheBytes, o.CleanEvery = cmp.Or(o.CacheBytes, 32<<20), cmp.Or(o.CleanEvery, 10*time.Second)
 	s := &Store{
-		o: o, syncs: make(chan *group, groupsInFlight), lasts: map[kafka.PartitionNumber]consensus.Index{},
-		garbage: map[kafka.PartitionNumber]garbage{}, died: make(chan struct{}), process: mathrand.Uint32(),
+		o: o, room: newRoom(o), syncs: make(chan *group, groupsInFlight), saveDue: make(chan struct{}, 1),
+		died: make(chan struct{}), process: mathrand.Uint32(),
 	}
-	s.room = newRoom(o) // on the file system as it is: making room must not wait for room
-	s.o.FS = vfs.OnDiskFull(o.FS, s.diskFull)
 	s.queue.init()
-	opened := make(chan error, 1)
-	go func() { opened <- s.open() }()
-	select {
-	case err := <-opened:
-		if err != nil {
-			s.closeFiles()
-			return nil, fmt.Errorf("open data folder %s: %w", o.Dir, err)
-		}
-	case <-s.died: // Pebble would wait for ever
-		return nil, fmt.Errorf("open data folder %s: %w", o.Dir, s.Err())
-	}
+	s.cleaner.init(s)
 	ctx, cancel := context.WithCancel(context.Background())
 	s.cancel = cancel
-	s.running.Add(4)
-	go s.commit()
-	go s.awaitSyncs()
-	go s.reclaim(ctx)
-	go s.watchRoom(ctx)
+	opened := make(chan error, 1)
+	s.running.Go(func() { opened <- s.open(ctx) })
+	var err error
+	select {
+	case err = <-opened:
+	case <-s.died: // Pebble would wait for ever
+		err = s.Err()
+	}
+	if err != nil {
+		_ = s.Close() // the first error says more
+		return nil, fmt.Errorf("open data folder %s: %w", o.Dir, err)
+	}
 	return s, nil
 }
 
-// lockFile is the file by which one process at a time has the folder.
-func (s *Store) lockFile() string { return filepath.Join(s.o.Dir, "LOCK") }
-
-func (s *Store) open() error {
-	if isKafkas(s.o.FS, s.o.Dir) {
-		return errors.New("it is Apache Kafka's (it has a meta.properties), whose files troupe can't read; " +
-			"choose a folder for troupe alone")
-	}
-	if isStateForeign(s.o.FS, s.o.Dir) {
-		return fmt.Errorf("it has something named %s that is not troupe's; choose a folder for troupe alone", stateDir)
-	}
-	if err := makeDir(s.o.FS, s.o.Dir); err != nil {
+func (s *Store) open(ctx context.Context) (err error) {
+	if err := s.takeFolder(); err != nil {
 		return err
 	}
-	lock, err := s.o.FS.Lock(s.lockFile())
-	if errors.As(err, new(*fs.PathError)) { // the file can't even be opened
+	s.room.size()
+	if err := makeDir(s.o.FS, s.path(recordsDir)); err != nil {
 		return err
 	}
+	s.records, err = recordlog.Open(recordlog.Options{
+		FS: s.o.FS, Dir: s.path(recordsDir), FileBytes: s.room.file, MakeRoom: s.room.release,
+	})
 	if err != nil {
-		return fmt.Errorf("it is in use by another process (%w)", err)
-	}
-	s.lock = lock
-	s.size()
-	cache := pebble.NewCache(s.o.CacheBytes)
-	defer cache.Unref() // the databases hold their own references
-	if s.log, err = pebble.Open(filepath.Join(s.o.Dir, logDir), s.logOptions(cache)); err != nil {
 		return err
 	}
-	if s.identity, err = s.identify(); err != nil {
+	if err := s.recover(); err != nil {
 		return err
 	}
-	if err := s.openState(cache); err != nil {
+	s.prepareFile()
+	s.running.Go(s.commit)
+	s.running.Go(s.awaitSyncs)
+	if err := s.claim(); err != nil {
 		return err
 	}
-	return syncDir(s.o.FS, s.o.Dir) // Pebble syncs its folders, not that they are in ours
-}
-
-// isKafkas tells whether Apache Kafka has formatted a folder. One in which an earlier version of troupe has begun all
-// the same is troupe's as well.
-func isKafkas(fs vfs.FS, dir string) bool {
-	_, kafkas := fs.Stat(fs.PathJoin(dir, "meta.properties"))
-	_, ours := fs.Stat(fs.PathJoin(dir, logDir))
-	return kafkas == nil && ours != nil
-}
-
-// isPebbles matches the names that Pebble gives its files.
-var isPebbles = regexp.MustCompile(`^(LOCK|\d+\.\w+|(CURRENT|MANIFEST|OPTIONS|marker|temporary)\b.*)$`).MatchString
-
-// isStateForeign tells whether somebody else's file or folder has the name of the cache, which is thrown away where it
-// does not belong to the log.
-func isStateForeign(fs vfs.FS, dir string) bool {
-	state := fs.PathJoin(dir, stateDir)
-	info, err := fs.Stat(state)
-	if err != nil {
-		return false
-	}
-	if _, err := fs.Stat(fs.PathJoin(dir, logDir)); err == nil {
-		return !info.IsDir()
-	}
-	names, err := fs.List(state)
-	return err != nil || slices.ContainsFunc(names, func(name string) bool { return !isPebbles(name) })
-}
-
-// makeDir makes a folder that only its owner can enter, and those above it that are missing as the process makes any,
-// so that none of them is lost in a crash.
-func makeDir(fs vfs.FS, dir string) error {
-	dir = fs.PathJoin(dir) // without a slash at its end, which would count as a folder of its own
-	var made []string
-	for d := dir; ; d = fs.PathDir(d) {
-		if _, err := fs.Stat(d); err == nil || d == fs.PathDir(d) {
-			break
-		}
-		made = append(made, fs.PathDir(d))
-	}
-	if err := fs.MkdirAll(fs.PathDir(dir), 0o777); err != nil {
-		return err
-	}
-	if err := fs.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	for _, d := range made {
-		if err := syncDir(fs, d); err != nil {
-			return err
-		}
-	}
+	s.running.Go(func() { s.saveWhenDue(ctx) })
+	s.running.Go(func() { s.cleaner.run(ctx) })
+	s.running.Go(func() { s.watchRoom(ctx) })
 	return nil
 }
 
-func syncDir(fs vfs.FS, dir string) error {
-	d, err := fs.OpenDir(dir)
-	if err != nil {
+// saveWhenDue saves the index beside the writes, until the store is closed.
+func (s *Store) saveWhenDue(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.saveDue:
+			_ = s.save() // everybody is told
+		}
+	}
+}
+
+// save makes everything durable in the index that has been reported.
+func (s *Store) save() error {
+	s.saving.Lock()
+	defer s.saving.Unlock()
+	if err := s.index.save(); err != nil {
 		return err
 	}
-	return errors.Join(d.Sync(), d.Close())
-}
-
-// errOtherCache says why a state cache that is whole is not used.
-var errOtherCache = errors.New("it belongs to another log")
-
-// openState opens the cache database, anew where it is not that of this log.
-func (s *Store) openState(cache *pebble.Cache) error {
-	dir := filepath.Join(s.o.Dir, stateDir)
-	for attempt := range 2 {
-		db, err := pebble.Open(dir, s.stateOptions(cache))
-		if err == nil {
-			var owns bool
-			if owns, err = s.owns(db); err == nil && owns {
-				s.state = db
-				return db.Set([]byte{metaKey}, []byte(s.identity.StoreID), pebble.NoSync)
-			}
-			err = cmp.Or(err, db.Close())
-		}
-		if attempt == 1 {
-			return err
-		}
-		level.Warn(s.o.Logger).Log("msg", "the state cache can't be used, and is made anew from the log", "dir", dir,
-			"reason", cmp.Or(err, errOtherCache))
-		if err := s.o.FS.RemoveAll(dir); err != nil {
-			return err
-		}
-	}
-	return errors.New("the state cache can't be made")
-}
-
-// owns tells whether a cache belongs to this log, or is new.
-func (s *Store) owns(db *pebble.DB) (bool, error) {
-	id, err := get(db, []byte{metaKey}, 0)
-	return id == nil || string(id) == s.identity.StoreID, err
+	return s.index.sync()
 }
 
 // closeWithin is how long a dead store may take to close: some of Pebble's goroutines wait for a disk that will not
@@ -303,28 +206,27 @@ func (s *Store) Close() error {
 	}
 }
 
-// diskFull is called when a write finds no space, and keeps all writes waiting. With the ballast gone the write is
-// tried once more. Where there is none the store dies: Pebble repeats some writes for ever, and ends the process at
-// others, so none of them is to know.
-func (s *Store) diskFull() {
-	if s.room.release() {
-		return
-	}
-	s.die(syscall.ENOSPC) //nolint:errcheck // everybody is told
-	select {}
-}
-
+// closeFiles saves the index of a store that works, so that the next start has nothing to replay.
 func (s *Store) closeFiles() error {
 	var errs []error
-	for _, db := range []*pebble.DB{s.state, s.log} {
-		if db != nil {
-			errs = append(errs, db.Close())
-		}
+	if s.writer != nil {
+		errs = append(errs, s.save(), s.writer.Close(), s.cleaner.close())
+	}
+	if s.index != nil {
+		errs = append(errs, s.index.db.Close())
 	}
 	if s.lock != nil {
 		errs = append(errs, s.lock.Close())
 	}
 	return errors.Join(errs...)
+}
+
+// dieOf ends the store where there is an error.
+func (s *Store) dieOf(err error) error {
+	if err == nil {
+		return nil
+	}
+	return s.die(err)
 }
 
 // die makes err the answer to everything from now on. It returns the first error that was given to it.

@@ -3,34 +3,22 @@ package logstore
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
-
-	"troupe/partition"
-	"troupe/partition/consensus"
-	"troupe/partition/kafka"
-	"troupe/partition/logstore/logstoretest"
 )
 
-// stored returns a disk that holds 20 batches of a partition, in tables.
+// stored returns a disk that holds 20 batches of a partition, with an index that lies in tables.
 func stored(t *testing.T) *vfs.MemFS {
 	fs := vfs.NewMem()
 	s := open(t, small(fs))
-	h := &logstoretest.Harness{Store: s}
-	for i := range 20 {
-		h.Write(t,
-			&partition.Write{Partition: 1, Sync: true, Hard: &consensus.HardState{Term: 1}, Entries: []consensus.Entry{{
-				Index: consensus.Index(i + 1), Term: 1, Kind: consensus.Batch,
-				Data: logstoretest.Batch(t, kafka.Offset(i), 1, 10_000),
-			}}})
-	}
-	if err := s.log.Flush(); err != nil {
+	writeBatches(t, s, 1, 1, 20, 10_000)
+	if err := errors.Join(s.save(), s.index.db.Flush()); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {
@@ -45,8 +33,6 @@ func TestFailedReadIsTheEnd(t *testing.T) {
 	reads := map[string]func(s *Store) error{
 		"a fetch":           func(s *Store) error { _, err := s.Read(1, 0, 20, 1<<20, true, nil); return err },
 		"a follower's read": func(s *Store) error { _, err := s.Entries(1, 1, 20, 1<<20); return err },
-		"a load":            func(s *Store) error { _, err := s.Load(1); return err },
-		"a list":            func(s *Store) error { _, err := s.Partitions(); return err },
 	}
 	for name, read := range reads {
 		for _, failure := range []struct {
@@ -93,45 +79,46 @@ func TestFailedReadIsTheEnd(t *testing.T) {
 // Data that is damaged on a disk that works is an error for who reads it, each time. Everything else goes on.
 func TestDamagedDataIsNotTheEnd(t *testing.T) {
 	fs := stored(t)
-	names, err := fs.List("data/log")
-	if err != nil {
-		t.Fatal(err)
-	}
-	damaged := 0
-	for _, name := range names {
-		if !strings.HasSuffix(name, ".blob") {
-			continue
-		}
-		f, err := fs.OpenReadWrite("data/log/"+name, vfs.WriteCategoryUnspecified)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := f.WriteAt([]byte("XXXX"), 5000); err != nil {
-			t.Fatal(err)
-		}
-		if err := f.Close(); err != nil {
-			t.Fatal(err)
-		}
-		damaged++
-	}
-	if damaged == 0 {
-		t.Fatalf("there is nothing to damage: %v", names)
-	}
+	overwrite(t, fs, recordFiles(t, fs)[0], 5000)
 	o := small(fs)
 	o.OnDeath = func(err error) { t.Errorf("it died of %v", err) }
 	s := open(t, o)
 	defer s.Close()
 	for range 2 {
-		if _, err := s.Read(1, 0, 20, 1<<20, true, nil); !pebble.IsCorruptionError(err) {
+		if _, err := s.Read(1, 0, 20, 1<<20, true, nil); !errors.Is(err, ErrDamaged) ||
+			!strings.Contains(err.Error(), "of partition 1: data/records/0000000000000008-") {
 			t.Errorf("damaged data is read with %v", err)
 		}
 	}
-	h := &logstoretest.Harness{Store: s}
-	h.Write(t,
-		&partition.Write{
-			Partition: 2, Sync: true,
-			Entries: []consensus.Entry{
-				{Index: 1, Term: 1, Kind: consensus.Batch, Data: logstoretest.Batch(t, 0, 1, 100)},
-			},
-		})
+	if got, err := s.Read(1, 1, 20, 1<<20, true, nil); err != nil || len(got) < 19*10_000 {
+		t.Errorf("of what lies behind it %d bytes are read, and %v", len(got), err)
+	}
+	writeBatches(t, s, 2, 1, 1, 100)
+}
+
+// recordFiles returns the paths of the record log's files, in the order of their positions.
+func recordFiles(t *testing.T, fs vfs.FS) (paths []string) {
+	t.Helper()
+	names, err := fs.List("data/records")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		if path := "data/records/" + name; isOfRecordLog(path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+// overwrite damages four bytes of a file.
+func overwrite(t *testing.T, fs vfs.FS, path string, at int64) {
+	t.Helper()
+	f, err := fs.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.WriteAt([]byte("XXXX"), at); errors.Join(err, f.Close()) != nil {
+		t.Fatal(err)
+	}
 }

@@ -16,8 +16,8 @@ import (
 // A Harness is a store under test.
 type Harness struct {
 	partition.Store
-	// Reclaim gives space back now; nil where there is nothing to give.
-	Reclaim func() error
+	// Clean gives space back now; nil where there is nothing to give.
+	Clean func() error
 	// Reopen closes the store in good order and opens it again; nil where that makes no sense.
 	Reopen func() partition.Store
 	// FailSync makes the next sync, and so the store, fail.
@@ -297,8 +297,8 @@ func drop(t *testing.T, h *Harness) {
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
-	if h.Reclaim != nil {
-		if err := h.Reclaim(); err != nil {
+	if h.Clean != nil {
+		if err := h.Clean(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -327,8 +327,8 @@ func dropAndAgain(t *testing.T, h *Harness) {
 		t.Fatal(err)
 	}
 	h.Write(t, &partition.Write{Partition: p, Entries: entries(1, 4, 2), Hard: &hard})
-	if h.Reclaim != nil {
-		if err := h.Reclaim(); err != nil {
+	if h.Clean != nil {
+		if err := h.Clean(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -336,7 +336,7 @@ func dropAndAgain(t *testing.T, h *Harness) {
 	if got, err := h.Entries(p, 1, 4, 1<<20); err != nil || len(got) != 3 || got[0].Term != 2 {
 		t.Errorf("entries %v, %v", got, err)
 	}
-	if s := h.load(t, p); s.Last != 3 || s.Snapshot.Index != 0 {
+	if s := h.load(t, p); s.Last != 3 || s.Snapshot.Index != 0 || s.Hard.HardState != hard {
 		t.Errorf("%+v is left", s)
 	}
 }

@@ -15,8 +15,8 @@ func snapshot(t *testing.T, h *Harness) {
 	log(t, h)
 	h.Write(t, &partition.Write{Partition: p + 1, Entries: entries(1, 11, 1)})
 	h.Write(t, &partition.Write{Partition: p, Snapshot: &partition.Snapshot{Index: 26, Term: 1, State: []byte("then")}})
-	if h.Reclaim != nil {
-		if err := h.Reclaim(); err != nil {
+	if h.Clean != nil {
+		if err := h.Clean(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -84,8 +84,8 @@ func reset(t *testing.T, h *Harness) {
 		}
 	}
 	check()
-	if h.Reclaim != nil {
-		if err := h.Reclaim(); err != nil {
+	if h.Clean != nil {
+		if err := h.Clean(); err != nil {
 			t.Fatal(err)
 		}
 		check()

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"troupe/partition/logstore"
+)
+
+func newLogCommands(c *console) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "log",
+		Short:   "Mend the data folder of a node that does not run",
+		Example: "  troupe log reindex --data /var/lib/troupe",
+	}
+	cmd.AddCommand(newLogReindex(c))
+	return cmd
+}
+
+func newLogReindex(c *console) *cobra.Command {
+	var data string
+	cmd := &cobra.Command{
+		Use:   "reindex",
+		Short: "Make a data folder's index anew from its record log",
+		Long: `Make the index of a data folder (log/) anew from its record log (records/), where
+the node says that the index is damaged. Nothing is lost by that. Stop the node first, and run this as the user that
+owns the folder. It may read the whole record log. Where it fails, the index that is there stays.`,
+		Example: "  troupe log reindex --data /var/lib/troupe",
+	}
+	cmd.Flags().StringVar(&data, "data", "./troupe-data", "the node's data folder")
+	cmd.RunE = func(*cobra.Command, []string) error { return failed(reindex(c, data)) }
+	return cmd
+}
+
+func reindex(c *console, data string) error {
+	if _, err := os.Stat(data); err != nil { // the store would make it
+		return fmt.Errorf("%w; name the node's data folder with --data", err)
+	}
+	fmt.Fprintf(c.err, "reading the record log in %s\n", data)
+	store, err := logstore.Open(logstore.Options{Dir: data, Reindex: true, CleanEvery: -1})
+	if err != nil {
+		return err
+	}
+	partitions, err := store.Partitions()
+	if err = cmp.Or(err, store.Close()); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(c.out, "made the index anew; partitions in it: %d\n", len(partitions))
+	return err
+}

@@ -1,0 +1,229 @@
+package logstore
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/go-kit/log/level"
+
+	"troupe/partition/logstore/recordlog"
+)
+
+const (
+	// generations is how many there are of files. What survives in the last one stays in it.
+	generations = 8
+	// A dump is renewed where that frees so many times its size; where space is wanted, once its size is enough.
+	dumpsFreed = 50
+)
+
+// A cleaner gives back the space of what the index no longer points to. It frees the files in which nothing is needed,
+// and first copies away what is needed of files that are mostly waste.
+//
+// The log is in the order of time. So where all topics are kept equally long, retention empties whole files. Where
+// they are not, the survivors of a file are copied to the next generation, apart from younger data. They are copied
+// again only when some among them end in their turn: a byte is copied once for each retention that is shorter than
+// its own.
+type cleaner struct {
+	store *Store
+
+	mu             sync.Mutex // held during a round
+	copiers        map[int]*recordlog.Writer
+	moves          []recordlog.Frame // of runs that are copied, and not yet moved in the index
+	buffer         []byte
+	dump           dump
+	isIndexDamaged bool                        // so that no dump can be made of it
+	damaged        map[recordlog.Position]bool // files that can't be emptied
+	hasOld         bool                        // there may be rows of an earlier format
+}
+
+func (c *cleaner) init(s *Store) {
+	c.store, c.copiers, c.damaged, c.hasOld = s, map[int]*recordlog.Writer{}, map[recordlog.Position]bool{}, true
+}
+
+// run cleans on a timer, and at each look at a full disk, until the store is closed.
+func (c *cleaner) run(ctx context.Context) {
+	s := c.store
+	if s.o.CleanEvery < 0 {
+		return
+	}
+	ticker := time.NewTicker(s.o.CleanEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		case <-s.room.hunger:
+		}
+		if err := s.Clean(ctx); err != nil && ctx.Err() == nil && s.Err() == nil && !errors.Is(err, ErrClosed) {
+			level.Warn(s.o.Logger).Log("msg", "space could not be given back", "err", err)
+		}
+	}
+}
+
+// Clean gives back the space of entries that are not needed any more, as far as that is worth it. What a lack of space
+// or damaged data keeps it from is tried again by the next call; a disk that fails ends the store.
+func (s *Store) Clean(ctx context.Context) error {
+	if err := s.enter(); err != nil {
+		return err
+	}
+	defer s.users.Done()
+	c := &s.cleaner
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := s.Err(); err != nil {
+		return err
+	}
+	err := errors.Join(c.settle(c.freeFiles(ctx)), c.settle(c.moveOld(ctx)))
+	c.buffer = nil
+	return err
+}
+
+// settle deals with the error of a step. Copies that the index does not know are waste, and their files are closed.
+func (c *cleaner) settle(err error) error {
+	if err == nil {
+		return nil
+	}
+	c.moves = nil
+	_ = c.close() // nothing that is needed is unsynced
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrClosed) || errors.Is(err, context.Canceled) ||
+		errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	return c.store.unread(err)
+}
+
+// close closes the files to which the cleaner copies.
+func (c *cleaner) close() (err error) {
+	for _, w := range c.copiers {
+		err = errors.Join(err, w.Close())
+	}
+	clear(c.copiers)
+	return err
+}
+
+func (c *cleaner) freeFiles(ctx context.Context) error {
+	s := c.store
+	files, share, err := c.survey()
+	if err != nil {
+		return err
+	}
+	victims, isOver := chooseVictims(files, share)
+	if victims, err = c.keepForDump(victims, isOver || share < wasteAlways); err != nil {
+		return err
+	}
+	for _, v := range victims {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		err := c.free(ctx, v)
+		if isDamage(err) {
+			c.damaged[v.Base] = true
+			level.Error(s.o.Logger).Log("msg", "the store holds damaged data; its file stays until retention has "+
+				"emptied it", "file", v.Name(), "err", err)
+			err = c.commitMoves()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// survey returns the files that no write goes to and no restart needs, and the share of waste from which on one is
+// worth cleaning.
+func (c *cleaner) survey() (files []usage, share float64, err error) {
+	s := c.store
+	proper := s.records.Files(0)
+	if n := len(proper); n > 0 && s.index.savedUpto() < proper[n-1].Base {
+		if err := s.save(); err != nil {
+			return nil, 0, err
+		}
+	}
+	saved := s.index.savedUpto()
+	if err := s.index.sweep(); err != nil {
+		return nil, 0, err
+	}
+	wasDropped, err := s.index.count()
+	if err != nil {
+		return nil, 0, err
+	}
+	live := s.index.liveBytes()
+	for i := 0; i+1 < len(proper) && proper[i+1].Base <= saved; i++ {
+		files = append(files, usage{proper[i], live[proper[i].Base], proper[i+1].Base})
+	}
+	for generation := 1; generation < generations; generation++ {
+		for _, f := range s.records.Files(generation) {
+			files = append(files, usage{File: f, live: live[f.Base]})
+		}
+	}
+	files = slices.DeleteFunc(files, func(f usage) bool { return c.damaged[f.Base] && f.live > 0 })
+	switch {
+	case s.room.isFull():
+		return files, wasteWhenFull, nil
+	case wasDropped:
+		return files, wasteAfterDrop, nil
+	}
+	return files, wasteAlways, nil
+}
+
+// keepForDump renews the dump where that pays, and returns the victims that it does not need. On a disk without room
+// for another dump the space is worth more than the dump. Of an index that is damaged the dump is worth more.
+func (c *cleaner) keepForDump(victims []usage, isUrgent bool) ([]usage, error) {
+	if !c.dump.exists() {
+		if !c.store.room.hasPlenty(0) {
+			return victims, nil
+		}
+		_, err := c.renewDump()
+		return victims, err
+	}
+	isNeeded := func(v usage) bool { return v.next > c.dump.upto }
+	gain := int64(0)
+	for _, v := range victims {
+		if isNeeded(v) {
+			gain += v.waste()
+		}
+	}
+	if gain < c.dump.bytes || gain < dumpsFreed*c.dump.bytes && !isUrgent {
+		return slices.DeleteFunc(victims, isNeeded), nil
+	}
+	if ok, err := c.renewDump(); ok || err != nil {
+		return victims, err
+	}
+	if c.isIndexDamaged {
+		return slices.DeleteFunc(victims, isNeeded), nil
+	}
+	return victims, c.removeDump()
+}
+
+// free copies what is needed of a file, and frees it.
+func (c *cleaner) free(ctx context.Context, v usage) error {
+	s, generation := c.store, v.Base.Generation()
+	if w := c.copiers[generation]; w != nil && w.Writes(v.File) {
+		if w.End() > v.Base+recordlog.Position(v.Bytes) { // it has got more since it was chosen
+			return nil
+		}
+		delete(c.copiers, generation)
+		if err := w.Close(); err != nil {
+			return err
+		}
+	}
+	if v.live > 0 {
+		if err := c.empty(ctx, v); err != nil {
+			return err
+		}
+	}
+	if isEmpty, err := s.index.forget(v.File); !isEmpty {
+		return err
+	}
+	if err := s.index.sync(); err != nil { // the position of a restart lies behind the file, after a crash too
+		return err
+	}
+	s.index.awaitViews()
+	delete(c.damaged, v.Base)
+	return s.records.Free(v.File, !s.room.isFull()) // a spare would give no room for the next copies
+}

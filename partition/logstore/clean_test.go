@@ -1,0 +1,326 @@
+package logstore
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"troupe/partition"
+	"troupe/partition/consensus"
+	"troupe/partition/kafka"
+	"troupe/partition/logstore/recordlog"
+	"troupe/partition/record"
+)
+
+// expectBatches reads what writeBatches has written.
+func expectBatches(t *testing.T, s *Store, p kafka.PartitionNumber, lo, hi consensus.Index) {
+	t.Helper()
+	got, err := s.Read(p, kafka.Offset(lo-1), kafka.Offset(hi), 1<<30, true, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	next := kafka.Offset(lo - 1)
+	for b, err := range record.Batches(got) {
+		if err != nil || b.BaseOffset() != next || b.CRC() != b.ComputeCRC() {
+			t.Fatalf("partition %d has no whole batch at offset %d: %v", p, next, err)
+		}
+		next = b.NextOffset()
+	}
+	if next != kafka.Offset(hi) {
+		t.Fatalf("partition %d ends at offset %d, want %d", p, next, hi)
+	}
+}
+
+// letGo has retention take the entries up to one.
+func letGo(t *testing.T, s *Store, p kafka.PartitionNumber, upto consensus.Index) {
+	t.Helper()
+	write(t, s, partition.Write{Partition: p, Snapshot: &partition.Snapshot{Index: upto, Term: 1}})
+}
+
+func clean(t *testing.T, s *Store) {
+	t.Helper()
+	if err := s.Clean(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// diskUse returns the bytes of all files in the folder of the record log, and how many are spares.
+func diskUse(t *testing.T, s *Store) (bytes int64, spares int) {
+	t.Helper()
+	names, err := s.o.FS.List(s.path(recordsDir))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range names {
+		if info, err := s.o.FS.Stat(s.path(recordsDir, name)); err == nil {
+			bytes += info.Size()
+		}
+		if strings.HasPrefix(name, "spare-") {
+			spares++
+		}
+	}
+	return bytes, spares
+}
+
+// generationsOf returns the highest generation in which an entry of a partition lies.
+func generationsOf(t *testing.T, s *Store, p kafka.PartitionNumber) (highest int) {
+	t.Helper()
+	err := s.view(p, func(v *view) {
+		for _, at := range v.from(v.snapshot + 1) {
+			highest = max(highest, at.Position.Generation())
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return highest
+}
+
+func TestChooseVictims(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		live   []int64 // percent of each file
+		share  float64
+		want   []int64
+		isOver bool
+	}{
+		{"nothing is waste", []int64{100, 100}, wasteAlways, nil, false},
+		{"empty files go, and nearly empty ones", []int64{100, 2, 100, 100, 100, 0, 100, 100, 100, 100, 100, 100, 100,
+			100, 100, 10}, wasteAlways, []int64{0, 2}, false},
+		{"the emptiest go until the rest is within the bound", []int64{70, 100, 30, 100, 60, 100}, wasteAlways,
+			[]int64{30}, true},
+		{"all are alike", []int64{60, 60, 60}, wasteAlways, []int64{60, 60}, true},
+		{"a topic was deleted", []int64{100, 100, 100, 100, 100, 40, 60}, wasteAfterDrop, []int64{40}, false},
+		{"the disk is full", []int64{100, 95, 85}, wasteWhenFull, []int64{85}, false},
+	} {
+		var files []usage
+		for _, percent := range c.live {
+			files = append(files, usage{File: recordlog.File{Bytes: 100 << 20}, live: percent << 20})
+		}
+		victims, isOver := chooseVictims(files, c.share)
+		var got []int64
+		for _, v := range victims {
+			got = append(got, v.live>>20)
+		}
+		if !slices.Equal(got, c.want) || isOver != c.isOver {
+			t.Errorf("%s: %v, %v", c.name, got, isOver)
+		}
+	}
+	block := usage{File: recordlog.File{Bytes: 4096}, live: 50}
+	if victims, _ := chooseVictims([]usage{block}, wasteAlways); victims != nil {
+		t.Error("a file of one block is copied again and again")
+	}
+}
+
+// Partitions are written side by side, each with its own retention. The disk holds little more than that keeps, files
+// are used again, and an entry is copied at most once for each retention that is shorter than its own.
+func TestRetentions(t *testing.T) {
+	const entryBytes, entries = 2000, 1500
+	for name, keeps := range map[string][]consensus.Index{"alike": {300, 300, 300}, "mixed": {50, 400, entries}} {
+		t.Run(name, func(t *testing.T) {
+			var reused atomic.Int64
+			o := small(errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+				if op.Kind == errorfs.OpRename && strings.HasPrefix(filepath.Base(op.Path), "spare-") {
+					reused.Add(1)
+				}
+				return nil
+			})))
+			s := open(t, o)
+			defer s.Close()
+			for i := consensus.Index(1); i <= entries; i++ {
+				kept := int64(0)
+				for n, keep := range keeps {
+					p := kafka.PartitionNumber(n + 1)
+					writeBatches(t, s, p, i, i, entryBytes)
+					if kept += int64(min(i, keep)) * (entryBytes + 120); i%10 == 0 && i > keep {
+						letGo(t, s, p, i-keep)
+					}
+				}
+				if i%10 != 0 {
+					continue
+				}
+				clean(t, s)
+				if used, spares := diskUse(t, s); used > kept+kept/4+4*o.FileBytes || spares > 2 {
+					t.Fatalf("after entry %d retention keeps %d bytes, and the disk has %d with %d spares",
+						i, kept, used, spares)
+				}
+			}
+			for n, keep := range keeps {
+				p := kafka.PartitionNumber(n + 1)
+				expectBatches(t, s, p, entries-keep+1, entries)
+				if copies, shorter := generationsOf(t, s, p), slices.Index(keeps, keep); copies > shorter {
+					t.Errorf("entries that are kept for %d were copied %d times", keep, copies)
+				}
+			}
+			if reused.Load() == 0 {
+				t.Error("no file was used again")
+			}
+		})
+	}
+}
+
+// The space of a partition that is dropped comes back, though others have entries in each of its files.
+func TestDropGivesSpaceBack(t *testing.T) {
+	for name, disk := range disks {
+		t.Run(name, func(t *testing.T) {
+			o := disk(t)
+			s := open(t, o)
+			for i := consensus.Index(1); i <= 60; i++ {
+				writeBatches(t, s, 1, i, i, 20_000)
+				writeBatches(t, s, 2, i, i, 1000)
+			}
+			s.Drop(1, nil)
+			if err := s.await(); err != nil {
+				t.Fatal(err)
+			}
+			clean(t, s)
+			if used, _ := diskUse(t, s); used > 60*1200+5*o.FileBytes {
+				t.Errorf("%d bytes are used", used)
+			}
+			expectBatches(t, s, 2, 1, 60)
+			s.Close()
+			s = open(t, o)
+			defer s.Close()
+			expectBatches(t, s, 2, 1, 60)
+		})
+	}
+}
+
+// Entries that are replaced, or dropped, while the cleaner copies them do not come back with their copies.
+func TestMoveOfWhatIsGone(t *testing.T) {
+	replacement := consensus.Entry{Index: 3, Term: 2, Kind: consensus.Command, Data: []byte("of another leader")}
+	for name, meanwhile := range map[string]func(s *Store){
+		"replaced": func(*Store) {},
+		"dropped": func(s *Store) {
+			s.Drop(1, nil)
+			writeBatches(t, s, 1, 1, 2, 100)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fs := vfs.NewCrashableMem()
+			s := open(t, small(fs))
+			defer s.Close()
+			writeBatches(t, s, 1, 1, 3, 100)
+			if err := errors.Join(s.save(), s.cleaner.copy(1, 1, 3, 1)); err != nil {
+				t.Fatal(err)
+			}
+			meanwhile(s)
+			write(t, s, partition.Write{Partition: 1, Entries: []consensus.Entry{replacement}})
+			if err := s.cleaner.commitMoves(); err != nil {
+				t.Fatal(err)
+			}
+			restarted := open(t, small(fs.CrashClone(vfs.CrashCloneCfg{})))
+			defer restarted.Close()
+			for _, s := range []*Store{s, restarted} {
+				if got, err := s.Entries(1, 1, 4, 1<<20); err != nil || len(got) != 3 || got[2].Term != 2 {
+					t.Errorf("%+v, %v", got, err)
+				}
+			}
+		})
+	}
+}
+
+// A damaged entry keeps its own file from being freed, and no other.
+func TestCleaningAroundDamage(t *testing.T) {
+	fs := vfs.NewMem()
+	o := small(fs)
+	o.OnDeath = func(err error) { t.Errorf("it died of %v", err) }
+	s := open(t, o)
+	defer s.Close()
+	for i := consensus.Index(1); i <= 30; i++ {
+		writeBatches(t, s, 2, i, i, 1000)
+		writeBatches(t, s, 1, i, i, 20_000)
+	}
+	first := recordFiles(t, fs)[0]
+	overwrite(t, fs, first, 500)
+	letGo(t, s, 1, 30)
+	clean(t, s)
+	if left := recordFiles(t, fs); len(left) > 3 || left[0] != first {
+		t.Errorf("%v are left", left)
+	}
+	expectBatches(t, s, 2, 2, 30)
+	letGo(t, s, 2, 10)
+	if clean(t, s); slices.Contains(recordFiles(t, fs), first) {
+		t.Error("the file stays though nothing in it is needed")
+	}
+}
+
+// A search by time passes over runs that are too early.
+func TestSeekTimestampIsNear(t *testing.T) {
+	s := open(t, small(vfs.NewMem()))
+	defer s.Close()
+	writeBatches(t, s, 1, 1, 250, 10) // a record has its offset as its timestamp
+	if err := s.save(); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := s.SeekTimestamp(1, 0, 250, 200); err != nil || got > 200 || got <= 200-runEntriesMax {
+		t.Errorf("%d, %v", got, err)
+	}
+}
+
+// What was saved and not synced does not count: after a loss of power the start would look for a file that was freed.
+func TestIndexIsSyncedBeforeAFileIsFreed(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	s := open(t, small(fs))
+	defer s.Close()
+	s.saving.Lock() // a save that is due is halfway
+	defer s.saving.Unlock()
+	writeBatches(t, s, 1, 1, 10, 20_000)
+	letGo(t, s, 1, 9)
+	if err := s.index.save(); err != nil {
+		t.Fatal(err)
+	}
+	clean(t, s)
+	if err := recordlog.SyncDir(fs, "data/records"); err != nil {
+		t.Fatal(err)
+	}
+	next := open(t, small(fs.CrashClone(vfs.CrashCloneCfg{})))
+	defer next.Close()
+	expectBatches(t, next, 1, 10, 10)
+}
+
+// The cleaner waits for a slow reader before it frees a file. Other readers wait for neither.
+func TestSlowReaderHoldsUpOnlyTheCleaner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, small(vfs.NewMem()))
+		defer s.Close()
+		writeBatches(t, s, 1, 1, 10, 20_000)
+		cleaned := make(chan error, 1)
+		err := s.view(1, func(*view) {
+			letGo(t, s, 1, 9)
+			go func() { cleaned <- s.Clean(t.Context()) }()
+			if synctest.Wait(); len(cleaned) > 0 {
+				t.Error("files are freed under a reader")
+			}
+			expectBatches(t, s, 1, 10, 10)
+		})
+		if err := errors.Join(err, <-cleaned); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// A read takes little more memory than it returns, whatever lies between its batches.
+func TestReadOfSmallBatches(t *testing.T) {
+	o := small(vfs.NewMem())
+	o.FileBytes = 8 << 20
+	s := open(t, o)
+	defer s.Close()
+	for i := consensus.Index(1); i <= 3000; i++ {
+		s.Append(&partition.Write{Partition: 1, Entries: []consensus.Entry{batchAt(t, i, 10)}})
+		s.Append(&partition.Write{Partition: 2, Entries: []consensus.Entry{batchAt(t, i, 850)}})
+	}
+	if err := s.await(); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := s.Read(1, 0, 3000, 1<<20, true, nil); err != nil || cap(got) > len(got)+300<<10 {
+		t.Errorf("%d bytes were read into %d: %v", len(got), cap(got), err)
+	}
+}

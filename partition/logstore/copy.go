@@ -1,0 +1,89 @@
+package logstore
+
+import (
+	"context"
+	"slices"
+	"syscall"
+
+	"troupe/partition/consensus"
+	"troupe/partition/kafka"
+	"troupe/partition/logstore/recordlog"
+)
+
+// movedAtOnce is how many runs are moved in the index while other writes wait.
+const movedAtOnce = 64
+
+// empty copies the runs of a file to the next generation, sorted by partition, and has the index point there.
+func (c *cleaner) empty(ctx context.Context, v usage) error {
+	if !c.store.room.makeRoom(v.live) {
+		return syscall.ENOSPC
+	}
+	runs, err := c.store.index.runsIn(v.File)
+	if err != nil {
+		return err
+	}
+	for _, r := range runs {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := c.copy(r.partition, r.first, r.last(), min(v.Base.Generation()+1, generations-1)); err != nil {
+			return err
+		}
+	}
+	return c.commitMoves()
+}
+
+// copy writes what a partition still has of some entries, no more than a run takes, to a generation. The index points
+// to the copy after commitMoves.
+func (c *cleaner) copy(p kafka.PartitionNumber, first, last consensus.Index, generation int) error {
+	var frames []recordlog.Frame
+	err := c.store.view(p, func(v *view) {
+		var wanted selection
+		for i, at := range v.from(max(first, v.snapshot+1)) {
+			if i > last {
+				break
+			}
+			wanted.add(i, at)
+		}
+		c.buffer, frames = v.read(c.buffer[:0], &wanted)
+	})
+	if len(frames) == 0 {
+		return err
+	}
+	was := frames[len(frames)-1].Position
+	if c.copiers[generation] == nil {
+		c.copiers[generation] = c.store.records.Copier(generation)
+	}
+	if err := c.copiers[generation].Append(frames); err != nil {
+		return err
+	}
+	r := run{partition: p, first: consensus.Index(frames[0].Index)}
+	for i := range frames {
+		r.entries = append(r.entries, locate(&frames[i]))
+	}
+	c.moves = append(c.moves, recordlog.Frame{
+		Kind: recordlog.Moved, Partition: p, Index: uint64(r.last()), Commit: uint64(was), Data: r.encode(),
+	})
+	return nil
+}
+
+// commitMoves makes the copies durable, and then writes into the log proper where they lie. So a restart finds the
+// moves in their order among all other writes, and no copy has to be read for that.
+func (c *cleaner) commitMoves() error {
+	moves := c.moves
+	c.moves = nil
+	for _, w := range c.copiers {
+		if err := w.Commit(); err != nil {
+			return err
+		}
+	}
+	for some := range slices.Chunk(moves, movedAtOnce) {
+		for i := range some {
+			c.store.enqueue(request{frames: some[i : i+1]})
+		}
+		if err := c.store.await(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

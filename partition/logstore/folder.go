@@ -1,0 +1,81 @@
+package logstore
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"troupe/partition/logstore/recordlog"
+)
+
+// The folders in a data folder.
+const (
+	recordsDir = "records"
+	// indexDir has the name under which earlier versions look for their database. They find the format there, and so
+	// refuse the data folder, where they would otherwise take it for an empty one.
+	indexDir = "log"
+	// These two are there only while the index is made anew.
+	newIndexDir = "REINDEX-NEW"
+	oldIndexDir = "REINDEX-OLD"
+)
+
+func (s *Store) path(names ...string) string { return filepath.Join(s.o.Dir, filepath.Join(names...)) }
+
+// lockFile is the file by which one process at a time has the folder.
+func (s *Store) lockFile() string { return s.path("LOCK") }
+
+// takeFolder makes the data folder where it is missing, and locks it.
+func (s *Store) takeFolder() error {
+	if isKafkas(s.o.FS, s.o.Dir) {
+		return errors.New("it is Apache Kafka's (it has a meta.properties), whose files troupe can't read; " +
+			"choose a folder for troupe alone")
+	}
+	if err := makeDir(s.o.FS, s.o.Dir); err != nil {
+		return err
+	}
+	lock, err := s.o.FS.Lock(s.lockFile())
+	if errors.As(err, new(*fs.PathError)) { // the file can't even be opened
+		return err
+	}
+	if err != nil {
+		return fmt.Errorf("it is in use by another process (%w)", err)
+	}
+	s.lock = lock
+	return nil
+}
+
+// isKafkas tells whether Apache Kafka has formatted a folder. One in which an earlier version of troupe has begun all
+// the same is troupe's as well.
+func isKafkas(fs vfs.FS, dir string) bool {
+	_, kafkas := fs.Stat(fs.PathJoin(dir, "meta.properties"))
+	_, ours := fs.Stat(fs.PathJoin(dir, indexDir))
+	return kafkas == nil && ours != nil
+}
+
+// makeDir makes a folder that only its owner can enter, and those above it that are missing as the process makes any,
+// so that none of them is lost in a crash.
+func makeDir(fs vfs.FS, dir string) error {
+	dir = fs.PathJoin(dir) // without a slash at its end, which would count as a folder of its own
+	var made []string
+	for d := dir; ; d = fs.PathDir(d) {
+		if _, err := fs.Stat(d); err == nil || d == fs.PathDir(d) {
+			break
+		}
+		made = append(made, fs.PathDir(d))
+	}
+	if err := fs.MkdirAll(fs.PathDir(dir), 0o777); err != nil {
+		return err
+	}
+	if err := fs.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	for _, d := range made {
+		if err := recordlog.SyncDir(fs, d); err != nil {
+			return err
+		}
+	}
+	return nil
+}

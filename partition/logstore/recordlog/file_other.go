@@ -1,0 +1,17 @@
+//go:build !linux
+
+package recordlog
+
+import (
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Files go through the page cache here, and grow as they are written.
+
+func bypassPageCache(vfs.File) {}
+
+func allocate(vfs.File, int64) error { return errors.ErrUnsupported }
+
+func truncate(vfs.File, int64) error { return errors.ErrUnsupported }

@@ -1,0 +1,149 @@
+package logstore
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/go-kit/log/level"
+
+	"troupe/partition/logstore/recordlog"
+)
+
+// recover opens the index, brings it up to the end of the record log, and resumes that log.
+func (s *Store) recover() error {
+	// A crash in reindex may have left them.
+	if err := cmp.Or(s.o.FS.RemoveAll(s.path(newIndexDir)), s.o.FS.RemoveAll(s.path(oldIndexDir))); err != nil {
+		return err
+	}
+	s.cleaner.dump = s.findDump()
+	if names, _ := s.o.FS.List(s.path(indexDir)); s.o.Reindex || len(names) == 0 && s.cleaner.dump.exists() {
+		if err := s.reindex(); err != nil {
+			return fmt.Errorf("its index can't be made anew: %w", err)
+		}
+	}
+	if err := s.loadIndex(); (isDamage(err) || errors.Is(err, fs.ErrNotExist)) && s.cleaner.dump.exists() {
+		return fmt.Errorf("%s: %w", s.indexIsDamaged(), err)
+	} else if err != nil {
+		return err
+	}
+	end, err := s.index.replay()
+	if err != nil {
+		return err
+	}
+	if s.identity, err = readIdentity(s.index.db); err != nil {
+		return err
+	}
+	if !s.cleaner.dump.exists() {
+		if _, err := s.cleaner.renewDump(); err != nil {
+			return err
+		}
+	}
+	s.writer, err = s.records.Resume(end)
+	return err
+}
+
+// indexIsDamaged is what an operator is told.
+func (s *Store) indexIsDamaged() string {
+	return "the index is damaged; `troupe log reindex --data " + s.o.Dir + "` makes it anew while the node is stopped"
+}
+
+func (s *Store) loadIndex() (err error) {
+	if s.index, err = s.openIndex(indexDir); err != nil {
+		return err
+	}
+	if err := s.format(); err != nil {
+		return err
+	}
+	return s.index.load()
+}
+
+// openIndex opens the database in a folder, or makes one.
+func (s *Store) openIndex(dir string) (*index, error) {
+	db, err := pebble.Open(s.path(dir), s.indexOptions())
+	if err != nil {
+		return nil, err
+	}
+	if err := recordlog.SyncDir(s.o.FS, s.o.Dir); err != nil { // Pebble syncs its folder, not that it is in ours
+		return nil, errors.Join(err, db.Close())
+	}
+	return &index{db: db, records: s.records, commit: s.commitBatch, views: new(sync.WaitGroup)}, nil
+}
+
+// format gives a new folder its identity, and brings one of an earlier format to this one.
+func (s *Store) format() error {
+	id, err := readIdentity(s.index.db)
+	if err != nil || id.Format == Format {
+		return err
+	}
+	b := s.index.db.NewBatch()
+	switch {
+	case len(s.records.Files(0)) > 0 || s.cleaner.dump.exists():
+		return fmt.Errorf("the index knows nothing of the files in %s: %w", s.path(recordsDir), ErrDamaged)
+	case id.Format == 0:
+		id = s.newIdentity()
+	case s.isOfAnotherNode(&id) && (id.Replica != 0 || id.Format == 1): // a start by mistake leaves the format as it is
+		return s.errOtherNode(&id)
+	default:
+		if err := s.upgrade(b, &id); err != nil {
+			return fmt.Errorf("read it in format %d: %w", id.Format, err)
+		}
+	}
+	must(b.Set([]byte{metaKey}, id.encode(), nil))
+	return s.commitBatch(s.index.db, b, pebble.Sync)
+}
+
+// reindex makes an index from the dump and the writes after it, as a restart would. That takes the place of the index
+// which is there only once it is whole.
+func (s *Store) reindex() error {
+	if !s.cleaner.dump.exists() {
+		return fmt.Errorf("%s is missing or damaged", s.dumpFile())
+	}
+	level.Warn(s.o.Logger).Log("msg", "the index is made anew from the record log", "dir", s.o.Dir)
+	x, err := s.openIndex(newIndexDir)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(s.rebuild(x), x.db.Close()); err != nil {
+		return errors.Join(err, s.o.FS.RemoveAll(s.path(newIndexDir)))
+	}
+	// Each step leaves an index that is whole, or none: a start then begins again.
+	if _, err := s.o.FS.Stat(s.path(indexDir)); err == nil {
+		if err := s.o.FS.Rename(s.path(indexDir), s.path(oldIndexDir)); err != nil {
+			return err
+		}
+	}
+	if err := s.o.FS.Rename(s.path(newIndexDir), s.path(indexDir)); err != nil {
+		return err
+	}
+	if err := recordlog.SyncDir(s.o.FS, s.o.Dir); err != nil {
+		return err
+	}
+	return s.o.FS.RemoveAll(s.path(oldIndexDir))
+}
+
+func (s *Store) rebuild(x *index) error {
+	if err := s.loadDump(x.db); err != nil {
+		return err
+	}
+	if _, err := readIdentity(x.db); err != nil {
+		return err
+	}
+	if err := x.load(); err != nil {
+		return err
+	}
+	if _, err := x.replay(); err != nil {
+		return err
+	}
+	if old := x.partitions((*partitionLog).hasOld); len(old) > 0 {
+		return fmt.Errorf("records of %d partitions are not in the record log yet: an earlier version has written "+
+			"them into %s", len(old), s.path(indexDir))
+	}
+	if err := x.save(); err != nil {
+		return err
+	}
+	return x.sync()
+}

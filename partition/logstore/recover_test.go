@@ -1,0 +1,203 @@
+package logstore
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/go-kit/log"
+
+	"troupe/partition"
+	"troupe/partition/consensus"
+)
+
+// crashed returns a disk that has lost its power after so many batches of 1,000 bytes were written to partition 1.
+func crashed(t *testing.T, batches consensus.Index) (*vfs.MemFS, Identity) {
+	fs := vfs.NewCrashableMem()
+	s := open(t, small(fs))
+	defer s.Close()
+	if _, err := s.Mark(); err != nil {
+		t.Fatal(err)
+	}
+	writeBatches(t, s, 2, 1, 100, 1000)
+	letGo(t, s, 2, 100)
+	clean(t, s)
+	writeBatches(t, s, 1, 1, batches, 1000)
+	return fs.CrashClone(vfs.CrashCloneCfg{}), s.Identity()
+}
+
+// A start reads the files that were written since the index was saved, however many there are before them.
+func TestStartReadsLittle(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	s := open(t, small(mem))
+	defer s.Close()
+	writeBatches(t, s, 1, 1, 500, 2000)
+	if err := s.save(); err != nil { // which is due, and may not have been done
+		t.Fatal(err)
+	}
+	writeBatches(t, s, 1, 501, 510, 2000)
+	var reads atomic.Int64
+	mem = mem.CrashClone(vfs.CrashCloneCfg{})
+	next := open(t, small(errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileReadAt && isOfRecordLog(op.Path) {
+			reads.Add(1)
+		}
+		return nil
+	}))))
+	defer next.Close()
+	if n := reads.Load(); n > 2 {
+		t.Errorf("%d reads of %d files", n, len(recordFiles(t, mem)))
+	}
+	expectBatches(t, next, 1, 1, 510)
+}
+
+// The index is saved without anybody asking for it, once a file's worth was written.
+func TestIndexIsSavedWhenDue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, small(vfs.NewMem()))
+		defer s.Close()
+		writeBatches(t, s, 1, 1, 100, 2000)
+		synctest.Wait()
+		if behind := int64(s.writer.End() - s.index.savedUpto()); behind > s.o.FileBytes {
+			t.Errorf("a start would read %d bytes", behind)
+		}
+	})
+}
+
+// What a start needs of the log, and does not find, is an error and no early end.
+func TestStartOnADamagedLog(t *testing.T) {
+	for name, c := range map[string]struct {
+		damage func(fs vfs.FS, newest string) error
+		want   string
+	}{
+		"bytes that were synced": {
+			func(fs vfs.FS, newest string) error { overwrite(t, fs, newest, 20_000); return nil },
+			"no valid frame lies here, though the file was synced beyond it",
+		},
+		"the newest file": {func(fs vfs.FS, newest string) error { return fs.Remove(newest) }, "no file in"},
+		"all files":       {func(fs vfs.FS, _ string) error { return fs.RemoveAll("data/records") }, "no file in"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fs := vfs.NewCrashableMem()
+			s := open(t, small(fs))
+			defer s.Close()
+			writeBatches(t, s, 1, 1, 10, 1000)
+			if err := s.save(); err != nil {
+				t.Fatal(err)
+			}
+			writeBatches(t, s, 1, 11, 40, 1000)
+			fs = fs.CrashClone(vfs.CrashCloneCfg{})
+			if err := c.damage(fs, recordFiles(t, fs)[0]); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := Open(small(fs)); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("%v, want %q", err, c.want)
+			}
+		})
+	}
+}
+
+// An index that is gone is made anew at the start. Of one that is damaged the start says what to do.
+func TestLostIndex(t *testing.T) {
+	check := func(o Options, want Identity) {
+		t.Helper()
+		s := open(t, o)
+		defer s.Close()
+		expectBatches(t, s, 1, 1, 100)
+		if id := s.Identity(); string(id.encode()) != string(want.encode()) {
+			t.Errorf("%+v has become %+v", want, id)
+		}
+		if got, err := s.Load(2); err != nil || got.Snapshot.Index != 100 || got.Hard.Commit != 99 {
+			t.Errorf("%+v, %v", got, err)
+		}
+	}
+	fs, id := crashed(t, 100)
+	if err := fs.RemoveAll("data/log"); err != nil {
+		t.Fatal(err)
+	}
+	check(small(fs), id)
+
+	names, err := fs.List("data/log")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range names {
+		if strings.HasPrefix(name, "MANIFEST") || strings.HasSuffix(name, ".sst") {
+			overwrite(t, fs, "data/log/"+name, 10)
+		}
+	}
+	o := small(fs)
+	if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "`troupe log reindex --data data`") {
+		t.Fatalf("a damaged index: %v", err)
+	}
+	o.Reindex = true
+	check(o, id)
+}
+
+// Where no index can be made, the one that is there stays. Without both the folder is not taken for a new one.
+func TestReindexFails(t *testing.T) {
+	fs, _ := crashed(t, 100)
+	overwrite(t, fs, "data/records/INDEX-DUMP", 100)
+	o := small(fs)
+	o.Reindex = true
+	if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "INDEX-DUMP") {
+		t.Errorf("with a damaged dump: %v", err)
+	}
+	s := open(t, small(fs))
+	expectBatches(t, s, 1, 1, 100)
+	if err := errors.Join(s.Close(), fs.RemoveAll("data/log"), fs.Remove("data/records/INDEX-DUMP")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(small(fs)); !errors.Is(err, ErrDamaged) {
+		t.Errorf("without index and dump: %v", err)
+	}
+}
+
+// damageBlobs damages the files in which the index has its large rows.
+func damageBlobs(t *testing.T, fs vfs.FS) {
+	t.Helper()
+	names, err := fs.List("data/log")
+	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, ".blob") })
+	if err != nil || len(names) == 0 {
+		t.Fatal("there is nothing to damage: ", err)
+	}
+	for _, name := range names {
+		overwrite(t, fs, "data/log/"+name, 1000)
+	}
+}
+
+// A damaged row keeps the index from being dumped. The operator is told, the dump that is there stays good, and after a
+// reindex the row is whole and the space comes back.
+func TestDamagedRowOfTheIndex(t *testing.T) {
+	fs := vfs.NewMem()
+	s := open(t, small(fs))
+	chunks := [][]byte{make([]byte, 20_000)}
+	write(t, s, partition.Write{Partition: 2, Snapshot: &partition.Snapshot{Index: 1, Term: 1}, Chunks: chunks})
+	if err := errors.Join(s.index.db.Flush(), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	damageBlobs(t, fs)
+	var said bytes.Buffer
+	o := small(fs)
+	o.Logger = log.NewSyncLogger(log.NewLogfmtLogger(&said))
+	s = open(t, o)
+	writeBatches(t, s, 1, 1, 50, 20_000)
+	letGo(t, s, 1, 50)
+	if clean(t, s); s.Close() != nil || !strings.Contains(said.String(), "troupe log reindex") {
+		t.Errorf("it says %q", said.String())
+	}
+	o.Reindex = true
+	s = open(t, o)
+	defer s.Close()
+	clean(t, s)
+	used, _ := diskUse(t, s)
+	if _, chunk, err := s.Chunk(2, 0); len(chunk) != 20_000 || err != nil || used > 5*o.FileBytes {
+		t.Errorf("the chunk has %d bytes, %v; %d bytes are used", len(chunk), err, used)
+	}
+}

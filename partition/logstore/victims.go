@@ -1,0 +1,56 @@
+package logstore
+
+import (
+	"cmp"
+	"slices"
+
+	"troupe/partition/logstore/recordlog"
+)
+
+// A usage is a file of the record log that may be cleaned, and how many of its bytes are still needed.
+type usage struct {
+	recordlog.File
+	live int64
+	// next is where the next file begins, in generation 0. It is 0 in the others, which no start replays.
+	next recordlog.Position
+}
+
+func (u usage) waste() int64 { return u.Bytes - u.live }
+
+func (u usage) wasteShare() float64 { return float64(u.waste()) / float64(max(1, u.Bytes)) }
+
+// The share of a file that has to be waste for it to be cleaned, whatever the other files are like.
+const (
+	// wasteAlways is for what a few rows of the metadata or of groups keep from being freed.
+	wasteAlways    = 31.0 / 32
+	wasteAfterDrop = 1.0 / 2
+	wasteWhenFull  = 1.0 / 8
+)
+
+const (
+	// liveOfWaste is how many live bytes there have to be for each byte of waste. Disk use so stays within a quarter
+	// above what retention keeps, and at worst four bytes are copied to free one.
+	liveOfWaste = 4
+	// wasteMin is more than a copy of the file would have, whose last block is filled up.
+	wasteMin = 8 << 10
+)
+
+// chooseVictims returns the files that are to be cleaned, in the order in which that pays best: those with a share of
+// waste, and as many more as it takes to bring the waste of all within its bound. isOver tells that it was not.
+func chooseVictims(files []usage, share float64) (victims []usage, isOver bool) {
+	var live, waste int64
+	for _, f := range files {
+		live, waste = live+f.live, waste+f.waste()
+	}
+	isOver = waste*liveOfWaste > live
+	files = slices.SortedStableFunc(slices.Values(files),
+		func(a, b usage) int { return cmp.Compare(b.wasteShare(), a.wasteShare()) })
+	for _, f := range files {
+		// Of a waste that is over its bound some file has more than its share.
+		isWanted := f.wasteShare() >= share || waste*liveOfWaste > live && f.waste()*liveOfWaste > f.live
+		if f.live == 0 || f.waste() >= wasteMin && isWanted {
+			victims, waste = append(victims, f), waste-f.waste()
+		}
+	}
+	return victims, isOver
+}
