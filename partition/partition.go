@@ -244,7 +244,7 @@ func (p *Partition) apply(now time.Time, entries []consensus.Entry) {
 		p.settled(e)
 		p.sinceCheckpoint += int64(len(e.Data))
 		if b := changed.batch; b != nil {
-			p.tail.add(e.Index, b, p.tailBytesMax())
+			p.tail.add(now, e.Index, b, p.serving)
 			p.landed(now, b)
 			if p.o.Machine {
 				p.out.Applied = append(p.out.Applied, b)
@@ -279,13 +279,6 @@ func (p *Partition) begin(now time.Time) {
 		p.active[id] = now
 	}
 	p.beginSettling()
-}
-
-func (p *Partition) tailBytesMax() int64 {
-	if p.serving {
-		return leaderTailBytesMax
-	}
-	return followerTailBytesMax
 }
 
 // trim lets go of entries that neither raft nor a reader needs in memory.

@@ -3,6 +3,7 @@ package partition
 import (
 	"sort"
 	"sync/atomic"
+	"time"
 
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
@@ -14,6 +15,7 @@ import (
 type Tails struct {
 	limit int64
 	used  atomic.Int64
+	held  atomic.Int64 // see Held
 }
 
 // NewTails returns a budget of so many bytes.
@@ -21,6 +23,10 @@ func NewTails(limitBytes int64) *Tails { return &Tails{limit: limitBytes} }
 
 // Used returns the number of bytes that are kept now.
 func (t *Tails) Used() int64 { return t.used.Load() }
+
+// Held tells how long the memory lasts: how long that batch had been kept which a leader has last let go for want of
+// room. A consumer of that partition that is further behind reads from the store. It is 0 until one is let go.
+func (t *Tails) Held() time.Duration { return time.Duration(t.held.Load()) }
 
 // A replica keeps so much at most, and at least tailBytesMin while the node is over its budget. A follower is read by
 // few, the consumers of its rack (KIP-392), and a node follows twice as many partitions as it leads.
@@ -35,16 +41,23 @@ type tail struct {
 	budget  *Tails
 	batches []record.Batch
 	indexes []consensus.Index
+	added   []int64 // when, in nanoseconds since 1970
 	bytes   int64
 }
 
-// add appends a batch, and drops the oldest ones beyond bytesMax.
-func (t *tail) add(index consensus.Index, b record.Batch, bytesMax int64) {
-	t.batches = append(t.batches, b)
-	t.indexes = append(t.indexes, index)
+// add appends a batch, and drops the oldest ones for which there is no room.
+func (t *tail) add(now time.Time, index consensus.Index, b record.Batch, leads bool) {
+	t.batches, t.indexes, t.added = append(t.batches, b), append(t.indexes, index), append(t.added, now.UnixNano())
 	t.bytes += int64(len(b))
 	t.budget.used.Add(int64(len(b)))
+	bytesMax := int64(followerTailBytesMax)
+	if leads {
+		bytesMax = leaderTailBytesMax
+	}
 	for len(t.batches) > 1 && (t.bytes > bytesMax || t.bytes > tailBytesMin && t.budget.used.Load() > t.budget.limit) {
+		if leads {
+			t.budget.held.Store(now.UnixNano() - t.added[0])
+		}
 		t.drop(1)
 	}
 }
@@ -60,9 +73,9 @@ func (t *tail) drop(n int) {
 		t.budget.used.Add(-int64(len(b)))
 	}
 	clear(t.batches[:n])
-	t.batches, t.indexes = t.batches[n:], t.indexes[n:]
+	t.batches, t.indexes, t.added = t.batches[n:], t.indexes[n:], t.added[n:]
 	if len(t.batches) == 0 {
-		t.batches, t.indexes = nil, nil
+		t.batches, t.indexes, t.added = nil, nil, nil
 	}
 }
 

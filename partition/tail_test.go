@@ -2,6 +2,7 @@ package partition
 
 import (
 	"testing"
+	"time"
 
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
@@ -9,21 +10,23 @@ import (
 )
 
 func TestTailsShareABudget(t *testing.T) {
-	const batch = 100 << 10
 	for _, c := range []struct {
-		name           string
-		budget, most   int64
-		batches, holds int
+		name                  string
+		budget                int64
+		batch, batches, holds int
 	}{
 		{"all of them", 1 << 30, 1 << 20, 5, 5},
-		{"no more than it may", 1 << 30, 1 << 20, 20, 10},
-		{"the least once the node is over its budget", 1 << 10, 1 << 20, 20, 1},
-		{"one batch however large", 1 << 30, 1 << 10, 3, 1},
+		{"no more than it may", 1 << 30, 1 << 20, 20, 16},
+		{"the least once the node is over its budget", 1 << 10, 100 << 10, 20, 1},
+		{"one batch however large", 1 << 30, 17 << 20, 3, 1},
 	} {
-		budget := NewTails(c.budget)
+		budget, batch := NewTails(c.budget), c.batch
 		kept := tail{budget: budget}
 		for i := range c.batches {
-			kept.add(consensus.Index(i+1), make(record.Batch, batch), c.most)
+			kept.add(time.Unix(int64(i), 0), consensus.Index(i+1), make(record.Batch, batch), true)
+		}
+		if want := time.Duration(c.holds) * time.Second; c.holds < c.batches && budget.Held() != want {
+			t.Errorf("%s: the memory lasts for %v at a batch a second, want %v", c.name, budget.Held(), want)
 		}
 		if len(kept.batches) != c.holds || budget.Used() != int64(c.holds*batch) ||
 			kept.indexes[0] != consensus.Index(c.batches-c.holds+1) {
@@ -36,16 +39,14 @@ func TestTailsShareABudget(t *testing.T) {
 // A replica that leads no more keeps less with the next batch that it takes.
 func TestAFollowerKeepsLess(t *testing.T) {
 	p := &Partition{tail: tail{budget: NewTails(1 << 30)}}
-	p.serving = true
 	const batch = 1 << 20
 	for i := range 20 {
-		p.tail.add(consensus.Index(i+1), make(record.Batch, batch), p.tailBytesMax())
+		p.tail.add(time.Time{}, consensus.Index(i+1), make(record.Batch, batch), true)
 	}
 	if got := p.tail.bytes; got != leaderTailBytesMax {
 		t.Errorf("the leader keeps %d bytes", got)
 	}
-	p.serving = false
-	p.tail.add(21, make(record.Batch, batch), p.tailBytesMax())
+	p.tail.add(time.Time{}, 21, make(record.Batch, batch), false)
 	if got := p.tail.bytes; got != followerTailBytesMax {
 		t.Errorf("the follower keeps %d bytes", got)
 	}
@@ -59,7 +60,7 @@ func TestTailEndsWhereAReaderMayRead(t *testing.T) {
 		w.Add(record.Record{})
 		b := build(t, &w)
 		b.Stamp(kafka.Offset(i), 1)
-		kept.add(consensus.Index(i+1), b, 1<<20)
+		kept.add(time.Time{}, consensus.Index(i+1), b, true)
 	}
 	for upto, want := range map[kafka.Offset]int{1: 0, 2: 1, 3: 2} {
 		if batches, ok := kept.read(1, upto, 1<<20); !ok || len(batches) != want {

@@ -9,6 +9,7 @@ import (
 
 	"troupe/actors/cluster"
 	"troupe/actors/coordinator"
+	"troupe/partition"
 	"troupe/partition/kafka"
 )
 
@@ -25,7 +26,9 @@ type metrics struct {
 }
 
 // newMetrics returns a node's metrics. Partitions and sessions are counted when somebody asks.
-func newMetrics(machines []coordinator.Kind, partitions, sessions, tailBytes func() float64) *metrics {
+func newMetrics(
+	machines []coordinator.Kind, partitions, sessions func() float64, tails func() *partition.Tails,
+) *metrics {
 	m := &metrics{
 		registry: prometheus.NewRegistry(),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -56,7 +59,11 @@ func newMetrics(machines []coordinator.Kind, partitions, sessions, tailBytes fun
 			"Partitions with a leader on this node, those of internal topics and of the metadata among them.",
 			partitions),
 		gauge("troupe_sessions", "Open connections of clients.", sessions),
-		gauge("troupe_tail_bytes", "Bytes of the newest records that are kept in memory.", tailBytes),
+		gauge("troupe_tail_bytes", "Bytes of the newest records that are kept in memory.",
+			func() float64 { return float64(tails().Used()) }),
+		gauge("troupe_tail_seconds",
+			"How long the batch had been in memory that a leader has last let go for want of room; 0 before the first.",
+			func() float64 { return tails().Held().Seconds() }),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	all := slices.Clone(cluster.Kinds)
 	for _, machine := range machines {

@@ -21,6 +21,7 @@ import (
 	"troupe/actors/link"
 	"troupe/actors/messages"
 	"troupe/actors/session"
+	"troupe/partition"
 	"troupe/partition/config"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore"
@@ -127,7 +128,7 @@ func (n *Node) start(fs vfs.FS, lost error) (err error) {
 		return err
 	}
 	machines := cluster.Machines(s)
-	n.metrics = newMetrics(machines, n.partitions, n.sessions, func() float64 { return float64(n.tree.Tails.Used()) })
+	n.metrics = newMetrics(machines, n.partitions, n.sessions, func() *partition.Tails { return n.tree.Tails })
 	if err := n.openStore(fs, lost); err != nil {
 		return err
 	}
