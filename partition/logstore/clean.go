@@ -16,6 +16,8 @@ import (
 const (
 	// generations is how many there are of files. What survives in the last one stays in it.
 	generations = 8
+	// filesAtOnce is how many files a round fills with what it could as well leave where it is: about 100 MB/s.
+	filesAtOnce = 8
 	// A dump is renewed where that frees so many times its size; where space is wanted, once its size is enough.
 	dumpsFreed = 50
 )
@@ -28,7 +30,8 @@ const (
 // again only when some among them end in their turn: a byte is copied once for each retention that is shorter than
 // its own.
 type cleaner struct {
-	store *Store
+	store   *Store
+	fetched fetchCounts
 
 	mu             sync.Mutex // held during a round
 	copiers        map[int]*recordlog.Writer
@@ -78,7 +81,7 @@ func (s *Store) Clean(ctx context.Context) error {
 	if err := s.Err(); err != nil {
 		return err
 	}
-	err := errors.Join(c.settle(c.freeFiles(ctx)), c.settle(c.moveOld(ctx)))
+	err := errors.Join(c.settle(c.freeFiles(ctx)), c.settle(c.sortFetched(ctx)), c.settle(c.moveOld(ctx)))
 	c.buffer = nil
 	return err
 }
@@ -108,11 +111,11 @@ func (c *cleaner) close() (err error) {
 
 func (c *cleaner) freeFiles(ctx context.Context) error {
 	s := c.store
-	files, share, err := c.survey()
+	share, err := c.survey()
 	if err != nil {
 		return err
 	}
-	victims, isOver := chooseVictims(files, share)
+	victims, isOver := chooseVictims(c.files(), share)
 	if victims, err = c.keepForDump(victims, isOver || share < wasteAlways); err != nil {
 		return err
 	}
@@ -134,25 +137,32 @@ func (c *cleaner) freeFiles(ctx context.Context) error {
 	return nil
 }
 
-// survey returns the files that no write goes to and no restart needs, and the share of waste from which on one is
+// survey brings the index's count of live bytes up to date, and returns the share of waste from which on a file is
 // worth cleaning.
-func (c *cleaner) survey() (files []usage, share float64, err error) {
+func (c *cleaner) survey() (share float64, err error) {
 	s := c.store
-	proper := s.records.Files(0)
-	if n := len(proper); n > 0 && s.index.savedUpto() < proper[n-1].Base {
+	if proper := s.records.Files(0); len(proper) > 0 && s.index.savedUpto() < proper[len(proper)-1].Base {
 		if err := s.save(); err != nil {
-			return nil, 0, err
+			return 0, err
 		}
 	}
-	saved := s.index.savedUpto()
 	if err := s.index.sweep(); err != nil {
-		return nil, 0, err
+		return 0, err
 	}
-	wasDropped, err := s.index.count()
-	if err != nil {
-		return nil, 0, err
+	switch wasDropped, err := s.index.count(); {
+	case s.room.isFull():
+		return wasteWhenFull, err
+	case wasDropped:
+		return wasteAfterDrop, err
 	}
-	live := s.index.liveBytes()
+	return wasteAlways, nil
+}
+
+// files returns those that no partition writes to and no restart needs, oldest first.
+func (c *cleaner) files() (files []usage) {
+	s := c.store
+	proper, saved := s.records.Files(0), s.index.savedUpto()
+	live := s.index.liveBytes() // after saved, so that it has the runs before that position
 	for i := 0; i+1 < len(proper) && proper[i+1].Base <= saved; i++ {
 		files = append(files, usage{proper[i], live[proper[i].Base], proper[i+1].Base})
 	}
@@ -161,14 +171,7 @@ func (c *cleaner) survey() (files []usage, share float64, err error) {
 			files = append(files, usage{File: f, live: live[f.Base]})
 		}
 	}
-	files = slices.DeleteFunc(files, func(f usage) bool { return c.damaged[f.Base] && f.live > 0 })
-	switch {
-	case s.room.isFull():
-		return files, wasteWhenFull, nil
-	case wasDropped:
-		return files, wasteAfterDrop, nil
-	}
-	return files, wasteAlways, nil
+	return slices.DeleteFunc(files, func(f usage) bool { return c.damaged[f.Base] && f.live > 0 })
 }
 
 // keepForDump renews the dump where that pays, and returns the victims that it does not need. On a disk without room
@@ -213,6 +216,9 @@ func (c *cleaner) free(ctx context.Context, v usage) error {
 		}
 	}
 	if v.live > 0 {
+		if !s.room.makeRoom(v.live) {
+			return syscall.ENOSPC
+		}
 		if err := c.empty(ctx, v); err != nil {
 			return err
 		}

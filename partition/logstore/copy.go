@@ -1,9 +1,9 @@
 package logstore
 
 import (
+	"cmp"
 	"context"
 	"slices"
-	"syscall"
 
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
@@ -13,20 +13,32 @@ import (
 // movedAtOnce is how many runs are moved in the index while other writes wait.
 const movedAtOnce = 64
 
-// empty copies the runs of a file to the next generation, sorted by partition, and has the index point there.
-func (c *cleaner) empty(ctx context.Context, v usage) error {
-	if !c.store.room.makeRoom(v.live) {
-		return syscall.ENOSPC
+// empty copies the runs of some files of one generation to the next one, sorted by partition, and has the index point
+// there.
+func (c *cleaner) empty(ctx context.Context, files ...usage) error {
+	type entries struct {
+		partition   kafka.PartitionNumber
+		first, last consensus.Index
 	}
-	runs, err := c.store.index.runsIn(v.File)
-	if err != nil {
-		return err
-	}
-	for _, r := range runs {
-		if err := ctx.Err(); err != nil {
+	var all []entries
+	for _, f := range files {
+		runs, err := c.store.index.runsIn(f.File)
+		if err != nil {
 			return err
 		}
-		if err := c.copy(r.partition, r.first, r.last(), min(v.Base.Generation()+1, generations-1)); err != nil {
+		for _, r := range runs {
+			all = append(all, entries{r.partition, r.first, r.last()})
+		}
+		if recordlog.IsDense(f.live, f.Bytes) {
+			c.store.records.ReadAhead(f.File)
+		}
+	}
+	slices.SortFunc(all, func(a, b entries) int {
+		return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.first, b.first))
+	})
+	generation := min(files[0].Base.Generation()+1, generations-1)
+	for _, e := range all {
+		if err := cmp.Or(ctx.Err(), c.copy(e.partition, e.first, e.last, generation)); err != nil {
 			return err
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore/logstoretest"
+	"troupe/partition/logstore/recordlog"
 	"troupe/partition/record"
 )
 
@@ -290,6 +291,7 @@ func (h *history) step() {
 	p, after := kafka.PartitionNumber(1+h.r.IntN(modelPartitions)), maps.Clone(h.model)
 	switch n := h.r.IntN(200); {
 	case n < 6:
+		h.pretendFetches()
 		h.do("cleaning", after, h.elsewhere, func() error { return h.store.Clean(h.t.Context()) })
 		if err := h.model.compare(h.store, h.r); err != nil {
 			h.t.Fatal("after cleaning: ", err)
@@ -317,6 +319,15 @@ func (h *history) step() {
 			h.store.Append(w)
 			return h.store.await()
 		})
+	}
+}
+
+// pretendFetches has the cleaner sort some files, if they are scattered.
+func (h *history) pretendFetches() {
+	for _, f := range h.store.records.Files(0) {
+		if h.r.IntN(2) == 0 {
+			h.store.cleaner.fetched.note(h.store.records, slices.Repeat([]recordlog.Place{{Position: f.Base}}, 256))
+		}
 	}
 }
 

@@ -31,6 +31,7 @@ func (s *Store) Entries(p kafka.PartitionNumber, lo, hi consensus.Index, maxByte
 			}
 			wanted.add(i, at)
 		}
+		s.noteReader(&wanted)
 		_, frames = v.read(nil, &wanted)
 	})
 	if err == nil && len(frames) == 0 && lo < hi {
@@ -60,6 +61,8 @@ func (s *Store) Read(
 				break
 			}
 		}
+		s.noteReader(&wanted)
+		s.cleaner.fetched.note(s.records, wanted.places)
 		var frames []recordlog.Frame
 		// Where offsets are missing, the last batch may begin too late: the index knows only where it ends.
 		if dst, frames = v.read(dst, &wanted); len(frames) > 0 {
@@ -69,6 +72,12 @@ func (s *Store) Read(
 		}
 	})
 	return dst, err
+}
+
+func (s *Store) noteReader(of *selection) {
+	if n := len(of.places); n > 0 {
+		s.records.NoteReader(of.places[n-1].Position)
+	}
 }
 
 // SeekTimestamp passes over the runs whose records are all too early; see partition.Reader.

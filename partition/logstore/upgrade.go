@@ -23,8 +23,6 @@ const (
 	oldHardBytes   = 5 * 8
 	oldEntryHeader = 9       // its term and its kind
 	oldCacheDir    = "state" // a second database, with checkpoints
-	// oldFilesAtOnce is how many files a round of the cleaner fills with such entries: at most 100 MB/s or so.
-	oldFilesAtOnce = 8
 )
 
 // upgrade puts into a batch what makes a folder one of this format. That takes a few rows for each partition.
@@ -130,7 +128,7 @@ func (c *cleaner) moveOld(ctx context.Context) error {
 		return nil
 	}
 	var damage error
-	bytes := oldFilesAtOnce * c.store.room.file
+	bytes := filesAtOnce * c.store.room.file
 	for _, p := range c.store.index.partitions((*partitionLog).hasOld) {
 		err := c.moveOldOf(ctx, p, &bytes)
 		if isDamage(err) {

@@ -11,6 +11,7 @@ import (
 	"sort"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -52,7 +53,8 @@ type spare struct {
 
 // A Log is the files in one folder. Its methods may be called from any goroutine.
 type Log struct {
-	o Options
+	o          Options
+	isFollowed atomic.Bool // a reader was near the end since the newest file began
 
 	mu           sync.RWMutex
 	files        []File // by Base
@@ -221,7 +223,9 @@ func (l *Log) begin(base Position) (f File, to vfs.File, limit int64, err error)
 	if err := SyncDir(l.o.FS, l.o.Dir); err != nil {
 		return f, nil, 0, errors.Join(err, to.Close())
 	}
-	bypassPageCache(to)
+	if base.Generation() > 0 || !l.isFollowed.Swap(false) {
+		bypassPageCache(to)
+	}
 	return f, to, limit, nil
 }
 

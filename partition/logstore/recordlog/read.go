@@ -22,7 +22,9 @@ type stretch struct {
 	places []Place
 }
 
-func (s *stretch) bytes() int { return int(s.places[len(s.places)-1].End() - s.places[0].Position) }
+func (s *stretch) end() Position { return s.places[len(s.places)-1].End() }
+
+func (s *stretch) bytes() int { return int(s.end() - s.places[0].Position) }
 
 // Read returns the frames at some places, which were flushed. Their data is appended to dst, one after the other, and
 // is a part of the returned slice. A frame that is not what was written is an error with ErrDamaged and its place.
@@ -31,10 +33,16 @@ func (l *Log) Read(dst []byte, places []Place) ([]byte, []Frame, error) {
 	dst, frames := slices.Grow(dst, room), make([]Frame, 0, len(places))
 	r := reader{log: l}
 	defer r.close()
-	for _, s := range stretches {
+	for i, s := range stretches {
+		if r.open == nil || r.file.Base != s.file.Base {
+			if err := r.use(s.file, s.places[0].Position); err != nil {
+				return nil, nil, err
+			}
+			r.readAhead(stretches[i:])
+		}
 		// The frames are read behind dst with their headers, and their data then moves down to its end.
 		raw, first := dst[len(dst):len(dst)+s.bytes()], s.places[0].Position
-		if err := r.read(raw, s.file, first); err != nil {
+		if err := r.read(raw, first); err != nil {
 			return nil, nil, err
 		}
 		for _, p := range s.places {
@@ -71,30 +79,90 @@ func (l *Log) damaged(f File, at Position, what string) error {
 	return fmt.Errorf("%s, byte %d: %s: %w", l.path(f.Name()), at-f.Base, what, ErrDamaged)
 }
 
+func (l *Log) missing(at Position) error {
+	return fmt.Errorf("no file in %s holds position %x: %w", l.o.Dir, uint64(at), ErrDamaged)
+}
+
 // A reader keeps open the file that it has read last. Files are not kept open for longer: there may be thousands, and
 // to open one costs less than to read a block of it.
 type reader struct {
 	log  *Log
-	base Position
+	file File
 	open vfs.File
 }
 
-func (r *reader) read(b []byte, f File, at Position) (err error) {
-	if f.Base == 0 || int64(at-f.Base)+int64(len(b)) > f.Bytes {
-		return fmt.Errorf("no file in %s holds position %x: %w", r.log.o.Dir, uint64(at), ErrDamaged)
+// use opens a file, in which a position is to be read.
+func (r *reader) use(f File, at Position) (err error) {
+	r.close()
+	if r.file = f; f.Base == 0 {
+		return r.log.missing(at)
 	}
-	if r.open == nil || r.base != f.Base {
-		r.close()
-		r.base = f.Base
-		r.open, err = r.log.o.FS.Open(r.log.path(f.Name()))
-	}
-	if err == nil {
-		_, err = r.open.ReadAt(b, int64(at-f.Base))
-	}
-	if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) {
-		return r.log.damaged(f, at, "the file has been cut off or deleted")
+	if r.open, err = r.log.o.FS.Open(r.log.path(f.Name())); errors.Is(err, fs.ErrNotExist) {
+		return r.log.damaged(f, at, "the file has been deleted")
 	}
 	return err
+}
+
+func (r *reader) read(b []byte, at Position) error {
+	_, err := r.open.ReadAt(b, int64(at-r.file.Base))
+	if errors.Is(err, io.EOF) {
+		return r.log.missing(at)
+	}
+	return err
+}
+
+// readAhead has the disk begin with all stretches of the open file, which it would otherwise be asked for one after the
+// other. Where they are dense it reads what lies between them too: that is most often wanted next, by the readers of
+// other partitions. Six partitions of 16 KiB batches are so read at 1,370 MB/s, and at 870 without; eight of a hundred
+// at 880 and 330 (BenchmarkColdRead).
+func (r *reader) readAhead(stretches []stretch) {
+	n, wanted := 0, int64(0)
+	for ; n < len(stretches) && stretches[n].file.Base == r.file.Base; n++ {
+		wanted += int64(stretches[n].bytes())
+	}
+	switch from, to := stretches[0].places[0].Position, stretches[n-1].end(); {
+	case n == 1:
+	case from < to && IsDense(wanted, int64(to-from)):
+		r.prefetch(from, to)
+	default:
+		for _, s := range stretches[:n] {
+			r.prefetch(s.places[0].Position, s.end())
+		}
+	}
+}
+
+// IsDense tells whether so many bytes are enough of a span to read it whole.
+func IsDense(wanted, span int64) bool { return 16*wanted >= span }
+
+// prefetchBytes is what Linux reads ahead for one call at least, with its smallest usual setting.
+const prefetchBytes = 128 << 10
+
+func (r *reader) prefetch(from, to Position) {
+	for at := from; at < to; at += prefetchBytes {
+		_ = r.open.Prefetch(int64(at-r.file.Base), int64(min(prefetchBytes, to-at))) // the read finds any error
+	}
+}
+
+// ReadAhead has the disk begin to read a whole file into the page cache.
+func (l *Log) ReadAhead(f File) {
+	r := reader{log: l}
+	defer r.close()
+	if r.use(f, f.Base) == nil {
+		r.prefetch(f.Base, f.Base+Position(f.Bytes))
+	}
+}
+
+// nearFiles is how many files a reader may be behind for the page cache to be of use to it.
+const nearFiles = 8
+
+// NoteReader says that somebody has come to a position, and reads on from there. Where that is near the end of the log,
+// the next file is written through the page cache: the reader will want it soon, and need not get it from the disk that
+// is being written.
+func (l *Log) NoteReader(at Position) {
+	newest, _ := l.FileOf(origin(1))
+	if at != 0 && at.Generation() == 0 && at+Position(nearFiles*l.o.FileBytes) >= newest.Base {
+		l.isFollowed.Store(true)
+	}
 }
 
 func (r *reader) close() {

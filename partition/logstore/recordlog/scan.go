@@ -2,7 +2,6 @@ package recordlog
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -23,7 +22,7 @@ func (l *Log) Scan(from Position, apply func(write []Frame) error) (end Position
 	case len(files) == 0 && from == 0:
 		return 0, nil
 	case len(files) == 0 || files[0].Base > max(from, alignment) || from > files[0].Base+Position(files[0].Bytes):
-		return 0, fmt.Errorf("no file in %s holds position %x: %w", l.o.Dir, uint64(from), ErrDamaged)
+		return 0, l.missing(from)
 	}
 	// The process before may have been killed before it synced what is found here.
 	if err := l.withNewest(func(_ File, open vfs.File) error { return open.Sync() }); err != nil {
