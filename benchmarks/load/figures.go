@@ -45,6 +45,10 @@ func figures() []figure {
 		},
 		{name: "small", doc: "produce 100 B records in 1 MB batches", nodes: 1, run: small},
 		{name: "latency", doc: "single records of 1 KiB at 5 MB/s, without linger", nodes: 1, run: latency},
+		{
+			name: "behind", doc: "consume 1.2 GB that nobody has read yet, in batches of 1 MB and of 16 KiB", nodes: 1,
+			run: behind,
+		},
 		{name: "start", doc: "start on an empty folder", nodes: 1, run: start},
 		{name: "many", doc: "5,000 partitions: making them, restart after kill -9, and memory", nodes: 1, run: many},
 		{name: "bulk-3", doc: "produce 1 KiB records in 1 MB batches to three replicas", nodes: 3, run: bulk3},

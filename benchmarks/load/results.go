@@ -89,22 +89,26 @@ type target struct {
 }
 
 var targets = map[string]target{
-	"produce 1 KiB":                 {of: flushOne, bound: 1, least: true},
-	"producer-perf, 16 KiB batches": {of: flushOne, bound: 3, least: true},
-	"produce 100 B":                 {of: unsynced, bound: 0.9, least: true},
+	"produce 1 KiB":                 {of: unsynced, bound: 1.1, least: true},
+	"producer-perf, 16 KiB batches": {of: unsynced, bound: 1.2, least: true},
+	"produce 100 B":                 {of: unsynced, bound: 1.1, least: true},
 	"ack p50":                       {bound: 1},
 	"ack p99":                       {bound: 8},
-	"CPU in":                        {of: flushOne, bound: 1.5},
+	"CPU in":                        {of: unsynced, bound: 0.5},
 	"CPU out":                       {of: unsynced, bound: 1.5},
-	"device bytes per byte":         {bound: 2.3},
+	"device bytes per byte":         {bound: 1.1},
 	"consume 1 KiB from memory":     {of: unsynced, bound: 0.9, least: true},
 	"start, empty":                  {bound: 0.15},
 	"restart with 5,000 partitions": {bound: 2},
 	"memory idle":                   {bound: 40},
 	"memory with 5,000 partitions":  {bound: 250},
-	"memory under load":             {bound: 600},
+	"memory under load":             {bound: 300},
 
-	"3 nodes: produce 1 KiB":                           {of: flushOne, bound: 0.7, least: true},
+	"consume from behind, 1 MB batches":   {of: unsynced, bound: 0.9, least: true},
+	"consume from behind, 16 KiB batches": {of: unsynced, bound: 0.7, least: true},
+
+	"3 nodes: produce 1 KiB":                           {of: unsynced, bound: 1.5, least: true},
+	"3 nodes: CPU in":                                  {of: unsynced, bound: 0.5},
 	"3 nodes: produce 100 B":                           {of: flushOne, bound: 0.7, least: true},
 	"3 nodes: ack p50 through a client without linger": {of: unsynced, bound: 0.2},
 	"3 nodes: memory under load":                       {of: unsynced, bound: 0.4},
