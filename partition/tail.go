@@ -24,8 +24,8 @@ func NewTails(limitBytes int64) *Tails { return &Tails{limit: limitBytes} }
 // Used returns the number of bytes that are kept now.
 func (t *Tails) Used() int64 { return t.used.Load() }
 
-// Held tells how long the memory lasts: how long that batch had been kept which a leader has last let go for want of
-// room. A consumer of that partition that is further behind reads from the store. It is 0 until one is let go.
+// Held returns the age of the batch that a leader last dropped for want of room, 0 before the first. A consumer of that
+// partition that is further behind reads from the store.
 func (t *Tails) Held() time.Duration { return time.Duration(t.held.Load()) }
 
 // A replica keeps so much at most, and at least tailBytesMin while the node is over its budget. A follower is read by

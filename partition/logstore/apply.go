@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -14,6 +15,9 @@ import (
 // unsavedMax is how many entries the index has in memory before they are due to be saved. So are those of a file's
 // bytes, which bounds what a start has to read.
 const unsavedMax = 128 << 10
+
+// errUnapplied tells an error of the index from one of the record log.
+var errUnapplied = errors.New("a write can't be applied to the index")
 
 // apply makes a durable write part of the index, and tells whether a save is due. Writes that are replayed at a start
 // come here too. All frames of a write name one partition.
@@ -37,7 +41,7 @@ func (x *index) apply(write []recordlog.Frame) (isDue bool, err error) {
 		l.isDirty, x.unsaved = true, x.unsaved+len(write)
 	default:
 		if err := x.rewrite(p, write); err != nil {
-			return false, err
+			return false, fmt.Errorf("%w: %w", errUnapplied, err)
 		}
 	}
 	x.applied = end

@@ -16,9 +16,9 @@ import (
 const (
 	// generations is how many there are of files. What survives in the last one stays in it.
 	generations = 8
-	// filesAtOnce is how many files a round fills with what it could as well leave where it is: about 100 MB/s.
+	// filesAtOnce is how many files a round sorts, or fills with entries of an earlier format: about 100 MB/s.
 	filesAtOnce = 8
-	// A dump is renewed where that frees so many times its size; where space is wanted, once its size is enough.
+	// dumpsFreed is how many times its size a new dump has to let go, unless space is wanted: then once is enough.
 	dumpsFreed = 50
 )
 
@@ -110,7 +110,6 @@ func (c *cleaner) close() (err error) {
 }
 
 func (c *cleaner) freeFiles(ctx context.Context) error {
-	s := c.store
 	share, err := c.survey()
 	if err != nil {
 		return err
@@ -123,17 +122,24 @@ func (c *cleaner) freeFiles(ctx context.Context) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		err := c.free(ctx, v)
-		if isDamage(err) {
-			c.damaged[v.Base] = true
-			level.Error(s.o.Logger).Log("msg", "the store holds damaged data; its file stays until retention has "+
-				"emptied it", "file", v.Name(), "err", err)
-			err = c.commitMoves()
-		}
-		if err != nil {
+		if err := c.passOver(v.File, c.free(ctx, v)); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// passOver returns an error that was met in a file, unless it is damage. Then the file is left alone from now on, until
+// nothing in it is needed any more.
+func (c *cleaner) passOver(f recordlog.File, err error) error {
+	if !isDamage(err) {
+		return err
+	}
+	if !c.damaged[f.Base] {
+		level.Error(c.store.o.Logger).Log("msg", "the store holds damaged data, which keeps a file from being cleaned",
+			"file", f.Name(), "err", err)
+	}
+	c.damaged[f.Base] = true
 	return nil
 }
 
@@ -197,7 +203,7 @@ func (c *cleaner) keepForDump(victims []usage, isUrgent bool) ([]usage, error) {
 	if ok, err := c.renewDump(); ok || err != nil {
 		return victims, err
 	}
-	if c.isIndexDamaged {
+	if c.isIndexDamaged = c.isIndexDamaged || c.store.isIndexDamaged(); c.isIndexDamaged {
 		return slices.DeleteFunc(victims, isNeeded), nil
 	}
 	return victims, c.removeDump()

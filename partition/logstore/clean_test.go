@@ -324,3 +324,17 @@ func TestReadOfSmallBatches(t *testing.T) {
 		t.Errorf("%d bytes were read into %d: %v", len(got), cap(got), err)
 	}
 }
+
+// A file that somebody has deleted costs its entries, and not the store once these are let go.
+func TestFileIsGoneBeforeItIsFreed(t *testing.T) {
+	fs := vfs.NewMem()
+	s := open(t, small(fs))
+	defer s.Close()
+	writeBatches(t, s, 1, 1, 10, 20_000)
+	if err := fs.Remove(recordFiles(t, fs)[0]); err != nil {
+		t.Fatal(err)
+	}
+	letGo(t, s, 1, 9)
+	clean(t, s)
+	expectBatches(t, s, 1, 10, 10)
+}

@@ -14,20 +14,21 @@ import (
 const movedAtOnce = 64
 
 // empty copies the runs of some files of one generation to the next one, sorted by partition, and has the index point
-// there.
+// there. A run that is damaged stays where it is.
 func (c *cleaner) empty(ctx context.Context, files ...usage) error {
 	type entries struct {
 		partition   kafka.PartitionNumber
 		first, last consensus.Index
+		file        *recordlog.File
 	}
 	var all []entries
-	for _, f := range files {
+	for i, f := range files {
 		runs, err := c.store.index.runsIn(f.File)
 		if err != nil {
 			return err
 		}
 		for _, r := range runs {
-			all = append(all, entries{r.partition, r.first, r.last()})
+			all = append(all, entries{r.partition, r.first, r.last(), &files[i].File})
 		}
 		if recordlog.IsDense(f.live, f.Bytes) {
 			c.store.records.ReadAhead(f.File)
@@ -38,7 +39,8 @@ func (c *cleaner) empty(ctx context.Context, files ...usage) error {
 	})
 	generation := min(files[0].Base.Generation()+1, generations-1)
 	for _, e := range all {
-		if err := cmp.Or(ctx.Err(), c.copy(e.partition, e.first, e.last, generation)); err != nil {
+		err := c.passOver(*e.file, c.copy(e.partition, e.first, e.last, generation))
+		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -105,7 +106,7 @@ func (c *cleaner) renewDump() (ok bool, err error) {
 		err = s.o.FS.Rename(unfinished, s.dumpFile())
 	}
 	if c.isIndexDamaged = isDamage(err); c.isIndexDamaged {
-		level.Error(s.o.Logger).Log("msg", s.indexIsDamaged(), "err", err)
+		level.Error(s.o.Logger).Log("msg", s.adviseReindex(), "until_then", "no new files are freed", "err", err)
 	}
 	if errors.Is(err, syscall.ENOSPC) || c.isIndexDamaged {
 		_ = s.o.FS.Remove(unfinished) // it may not have been made
@@ -122,7 +123,7 @@ func (c *cleaner) renewDump() (ok bool, err error) {
 func (c *cleaner) removeDump() error {
 	s := c.store
 	c.dump = dump{}
-	if err := s.o.FS.Remove(s.dumpFile()); err != nil {
+	if err := s.o.FS.Remove(s.dumpFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	level.Warn(s.o.Logger).Log("msg", "the dump of the index is deleted; a lost index can't be made anew until "+
@@ -162,6 +163,11 @@ func (s *Store) writeDump(name string) (d dump, err error) {
 		return d, err
 	}
 	return d, cmp.Or(w.Close(), f.Sync())
+}
+
+// isIndexDamaged reads all rows that a dump has.
+func (s *Store) isIndexDamaged() bool {
+	return isDamage(dumpRows(s.index.db, func([]byte) error { return nil }))
 }
 
 // dumpRows hands out all rows as batches, but for the entries of earlier formats.

@@ -26,12 +26,14 @@ func (s *Store) recover() error {
 		}
 	}
 	if err := s.loadIndex(); (isDamage(err) || errors.Is(err, fs.ErrNotExist)) && s.cleaner.dump.exists() {
-		return fmt.Errorf("%s: %w", s.indexIsDamaged(), err)
+		return fmt.Errorf("%s: %w", s.adviseReindex(), err)
 	} else if err != nil {
 		return err
 	}
 	end, err := s.index.replay()
-	if err != nil {
+	if errors.Is(err, errUnapplied) && isDamage(err) {
+		return fmt.Errorf("%s: %w", s.adviseReindex(), err)
+	} else if err != nil {
 		return err
 	}
 	if s.identity, err = readIdentity(s.index.db); err != nil {
@@ -46,8 +48,8 @@ func (s *Store) recover() error {
 	return err
 }
 
-// indexIsDamaged is what an operator is told.
-func (s *Store) indexIsDamaged() string {
+// adviseReindex is what an operator is told of a damaged index.
+func (s *Store) adviseReindex() string {
 	return "the index is damaged; `troupe log reindex --data " + s.o.Dir + "` makes it anew while the node is stopped"
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/go-kit/log"
@@ -200,4 +201,26 @@ func TestDamagedRowOfTheIndex(t *testing.T) {
 	if _, chunk, err := s.Chunk(2, 0); len(chunk) != 20_000 || err != nil || used > 5*o.FileBytes {
 		t.Errorf("the chunk has %d bytes, %v; %d bytes are used", len(chunk), err, used)
 	}
+}
+
+// A write that has to change a damaged row ends the store. The next start replays it, and says what helps.
+func TestWriteMeetsADamagedRow(t *testing.T) {
+	o := small(vfs.NewMem())
+	s := open(t, o)
+	writeBatches(t, s, 1, 1, 3, 100)
+	if err := errors.Join(s.save(), s.index.db.Set(key(runKey, 1, 3), []byte{0}, pebble.Sync)); err != nil {
+		t.Fatal(err)
+	}
+	s.Append(&partition.Write{Partition: 1, Entries: []consensus.Entry{batchAt(t, 3, 200)}})
+	if err := s.await(); !errors.Is(err, ErrDamaged) {
+		t.Fatalf("the write ends with %v", err)
+	}
+	s.Close()
+	if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "troupe log reindex") {
+		t.Fatalf("the next start ends with %v", err)
+	}
+	o.Reindex = true
+	s = open(t, o)
+	defer s.Close()
+	expectBatches(t, s, 1, 1, 3)
 }

@@ -329,3 +329,24 @@ func TestDumpGivesWayOnAFullDisk(t *testing.T) {
 		}
 	}
 }
+
+// The dump does not give way where the index is damaged: nothing else can mend that.
+func TestDumpOfADamagedIndexStays(t *testing.T) {
+	d := newSmallDisk(vfs.NewMem(), 64<<20, 64<<20)
+	s := open(t, sized(d))
+	defer s.Close()
+	chunks := [][]byte{make([]byte, 20_000)}
+	write(t, s, partition.Write{Partition: 2, Snapshot: &partition.Snapshot{Index: 1, Term: 1}, Chunks: chunks})
+	writeBatches(t, s, 1, 1, 30, 100<<10)
+	letGo(t, s, 1, 30)
+	if err := s.index.db.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	damageBlobs(t, d)
+	d.await(t, "data/BALLAST")
+	d.set(func() { d.free, d.greedy = 100<<10, true })
+	clean(t, s)
+	if _, err := d.Stat(s.dumpFile()); err != nil {
+		t.Error(err)
+	}
+}

@@ -51,7 +51,8 @@ func (r *run) isScattered() bool {
 }
 
 // sortFetched copies files of generation 0 that consumers read, and of which most is scattered. It sorts several of
-// them together, so that each partition has a longer stretch. The next round frees them. A copy is sorted already.
+// them together, so that each partition has a longer stretch. They are empty then, and freed like any other. A copy is
+// sorted already.
 func (c *cleaner) sortFetched(ctx context.Context) error {
 	s, fetched := c.store, c.fetched.take()
 	var mixed []usage

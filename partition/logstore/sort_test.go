@@ -77,3 +77,21 @@ func TestSorting(t *testing.T) {
 		})
 	}
 }
+
+// A damaged entry stays where it is, and all others are sorted, once.
+func TestSortingAroundDamage(t *testing.T) {
+	fs := vfs.NewMem()
+	s := open(t, small(fs))
+	defer s.Close()
+	writeMixed(t, s, 40, 60, 80)
+	overwrite(t, fs, recordFiles(t, fs)[0], 1000)
+	for range 2 {
+		for p := range kafka.PartitionNumber(40) {
+			_, _ = s.Read(p+1, 0, 60, 1<<20, true, nil)
+		}
+		clean(t, s)
+	}
+	if copies := s.records.Files(1); generationsOf(t, s, 40) != 1 || len(copies) > 8 {
+		t.Errorf("the last partition is in generation %d, which has %d files", generationsOf(t, s, 40), len(copies))
+	}
+}

@@ -22,7 +22,8 @@ func (u usage) wasteShare() float64 { return float64(u.waste()) / float64(max(1,
 // The share of a file that has to be waste for it to be cleaned, whatever the other files are like.
 const (
 	// wasteAlways is for what a few rows of the metadata or of groups keep from being freed.
-	wasteAlways    = 31.0 / 32
+	wasteAlways = 31.0 / 32
+	// wasteAfterDrop holds after a start, too: a drop may have come just before it.
 	wasteAfterDrop = 1.0 / 2
 	wasteWhenFull  = 1.0 / 8
 )

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"slices"
 	"sort"
@@ -177,8 +178,8 @@ func random() uint32 {
 	return binary.LittleEndian.Uint32(b[:])
 }
 
-// Free takes a file out of the log. It may become a spare with keep, and is deleted else. Nobody may read or write it
-// any more. After a crash it may be there again, as it was.
+// Free takes a file out of the log. With keep it may become a spare; otherwise it is deleted. Nobody may read or write
+// it any more. After a crash it may be there again, as it was.
 func (l *Log) Free(f File, keep bool) error {
 	l.mu.Lock()
 	l.files = slices.DeleteFunc(l.files, func(other File) bool { return other.Base == f.Base && other.seed == f.seed })
@@ -186,7 +187,10 @@ func (l *Log) Free(f File, keep bool) error {
 	l.mu.Unlock()
 	s := spare{spareName(), f.Bytes}
 	if !keep || l.o.FS.Rename(l.path(f.Name()), l.path(s.name)) != nil { // a full disk may have no room for a name
-		return l.o.FS.Remove(l.path(f.Name()))
+		if err := l.o.FS.Remove(l.path(f.Name())); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil // somebody else has deleted it
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
