@@ -67,7 +67,7 @@ type RecoveredPartition struct {
 	GivenUp   []GoneReplica `json:"given_up"`
 }
 
-// A FailedRecovery is a partition that is as it was or, where the reason says so, has no leader yet.
+// A FailedRecovery is a partition that is as it was, unless the reason says that it is recovered.
 type FailedRecovery struct {
 	Partition string `json:"partition"`
 	Reason    string `json:"reason"`
@@ -138,15 +138,17 @@ func (r *Operator) Recover(ctx context.Context, names []string, all bool) (*Reco
 		out.fail(name, ErrNotListed)
 	}
 	if len(lost) > 0 && lost[0].number == kafka.MetadataPartition {
-		m := lost[0]
+		m, before := lost[0], r.router.View().Image
 		if !all && !slices.Contains(named, m) {
 			return nil, fmt.Errorf("the cluster's metadata has lost its majority too: recover %s first", m.Partition)
 		}
 		if err := r.metadata(ctx, m, out); err != nil {
 			return nil, fmt.Errorf("recover %s: %w", m.Partition, err)
 		}
-		if lost, err = r.Lost(ctx); err != nil { // the metadata may say more than before
-			return nil, fmt.Errorf("the cluster's metadata goes on; run it again for the other partitions: %w", err)
+		if lost, err = r.lostAfterMetadata(ctx, before); err != nil {
+			// Nodes are given up for ever by now. No error may keep the operator from hearing which.
+			out.fail(m.Partition, fmt.Errorf("it is recovered; run it again for the other partitions: %w", err))
+			return out, nil
 		}
 		named, _ = Named(lost, names)
 	}
@@ -192,7 +194,7 @@ func (l *LostPartition) ahead() error {
 	return fmt.Errorf("node %d has more of its log, or as much and goes first: recover it there", *l.AheadOn)
 }
 
-// metadata has the metadata's replica go on alone, and waits until the node has all of what it says.
+// metadata has the metadata's replica go on alone. Where it fails nothing is done.
 func (r *Operator) metadata(ctx context.Context, l *LostPartition, out *Recovery) error {
 	if l.AheadOn != nil {
 		return l.ahead()
@@ -202,8 +204,7 @@ func (r *Operator) metadata(ctx context.Context, l *LostPartition, out *Recovery
 	}
 	ctx, cancel := r.system.WithTimeout(ctx, recoverStepWithin)
 	defer cancel()
-	view := r.router.View()
-	if int64(view.Upto) < l.HighWatermark {
+	if int64(r.router.View().Upto) < l.HighWatermark {
 		return errors.New("this node has not read all of the metadata that it has; ask again")
 	}
 	giveUp := func(pending []record.Batch) ([]record.Batch, error) { return r.giveUp(pending, l.ids(), out) }
@@ -214,14 +215,19 @@ func (r *Operator) metadata(ctx context.Context, l *LostPartition, out *Recovery
 		return err
 	}
 	out.done(l, value.(*partition.Survey))
+	return nil
+}
+
+// lostAfterMetadata waits until the node has all that the recovered metadata says, which may be more than an image of
+// before, and returns what is lost then.
+func (r *Operator) lostAfterMetadata(ctx context.Context, before *metadata.Image) ([]*LostPartition, error) {
 	if !r.await(ctx, recoverStepWithin, func(v *topology.View) bool {
 		c, ok := v.Controller()
-		return ok && c.Coordinator != nil && v.Complete && v.Image.RecoveredMicros() > view.Image.RecoveredMicros()
+		return ok && c.Coordinator != nil && v.Complete && v.Image.RecoveredMicros() > before.RecoveredMicros()
 	}) {
-		return errors.New("it is done, but this node does not lead the metadata yet; look at the node's log, and " +
-			"run it again for the other partitions")
+		return nil, errors.New("this node does not lead the metadata yet; look at the node's log")
 	}
-	return nil
+	return r.Lost(ctx)
 }
 
 // giveUp returns what the metadata's log goes on with behind its uncommitted end: the brokers whose replicas of it, by

@@ -460,13 +460,13 @@ func TestRecoverOnTwoNodesAtOnce(t *testing.T) {
 	recovered := ""
 	for round := 0; ; round++ {
 		var codes [2]int
-		var outs [2]string
+		var outs, errs [2]string
 		var asked sync.WaitGroup
 		for i := range 2 {
-			asked.Go(func() { codes[i], outs[i], _ = c.recover(i+1, "--all", "--accept-data-loss", "--json") })
+			asked.Go(func() { codes[i], outs[i], errs[i] = c.recover(i+1, "--all", "--accept-data-loss", "--json") })
 		}
 		asked.Wait()
-		recovered += outs[0] + outs[1]
+		recovered += outs[0] + errs[0] + outs[1] + errs[1]
 		if codes == [2]int{} {
 			break
 		}

@@ -2,9 +2,13 @@ package sim
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/go-kit/log"
 
 	"troupe/actors/cluster"
 	"troupe/actors/messages"
@@ -256,6 +260,30 @@ func (n *simNode) recoverMetadata() {
 		l, ok := n.tree.Router.View().Controller()
 		return ok && l.Broker == n.id && len(l.Voters) == 1
 	})
+}
+
+// A node dies just when the metadata is recovered, so that nobody can say what else is lost. The operator hears all the
+// same which nodes were given up.
+func TestRecoveryOfTheMetadataIsAlwaysReported(t *testing.T) {
+	s := newCalm(t, 1, simShape{nodes: 5, stepsMax: 1_000_000})
+	s.operator = newSimOperator(s)
+	s.logger = log.LoggerFunc(func(keyvals ...any) error {
+		if strings.Contains(fmt.Sprintln(keyvals...), "the cluster's metadata goes on with what this node has") {
+			s.st.AfterFunc(0, s.nodes[1].crash)
+		}
+		return nil
+	})
+	s.serve()
+	s.createOrders(1, 5)
+	for _, n := range s.nodes[2:] {
+		n.crash()
+	}
+	s.pass(cluster.GoneAfter + time.Second)
+	out, err := s.nodes[0].tree.Operator(s.nodes[0].admission).Recover(t.Context(), nil, true)
+	if err != nil || len(out.Recovered) != 1 || !slices.Equal(out.LostNodes, []int32{3, 4, 5}) ||
+		len(out.Failed) != 1 || !strings.Contains(out.Failed[0].Reason, "run it again") {
+		t.Errorf("%+v, %v", out, err)
+	}
 }
 
 // Two nodes have gone on with the metadata, one after the other, and neither knew of the other one: each has given that
