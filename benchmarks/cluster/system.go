@@ -32,6 +32,24 @@ func Build(root, dir string) (string, error) {
 	return path, nil
 }
 
+// BuildCommit is Build for a commit of the repository at root.
+func BuildCommit(root, commit, dir string) (string, error) {
+	sources := filepath.Join(dir, commit)
+	if err := os.MkdirAll(sources, 0o755); err != nil {
+		return "", err
+	}
+	archive := filepath.Join(sources, "sources.tar")
+	for _, step := range []*exec.Cmd{
+		exec.Command("git", "-C", root, "archive", "--output", archive, commit),
+		exec.Command("tar", "-x", "-f", archive, "-C", sources),
+	} {
+		if out, err := step.CombinedOutput(); err != nil {
+			return "", fmt.Errorf("unpack commit %s: %w: %s", commit, err, out)
+		}
+	}
+	return Build(sources, sources)
+}
+
 // Troupe is troupe as the program of that path, with settings given as NAME=VALUE.
 func Troupe(binary string, settings ...string) *System {
 	return &System{

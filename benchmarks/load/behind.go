@@ -1,36 +1,75 @@
 package main
 
-// behind reads what was written a moment ago, far more than troupe keeps in memory, for the first time. Kafka has all
-// of it in the page cache. troupe has written it past that, since nobody was reading.
+import (
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"troupe/benchmarks/cluster"
+)
+
+// behindRecords is how many a partition gets: 1.2 GB in all, far more than troupe keeps in memory.
+const behindRecords = 200_000
+
+// behind measures consumers that read records for the first time, which were written a moment ago. Kafka has all of
+// them in the page cache. troupe has them there where a consumer was falling behind while they came, and else reads
+// them from the disk.
 func behind(e *turn) error {
 	c, err := e.loaded()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	const recordsEach = 200_000 // partition
 	for _, of := range []struct {
-		topic, batches string
-		records        int
-	}{{"large", "1 MB", bulkRecords}, {"small", "16 KiB", 16}} {
+		topic, measure string
+		records        int // of a batch
+		isEarly        bool
+	}{
+		{"large", "consume from behind, 1 MB batches", bulkRecords, false},
+		{"small", "consume from behind, 16 KiB batches", 16, false},
+		{"large-early", "consume after falling behind, 1 MB batches", bulkRecords, true},
+		{"small-early", "consume after falling behind, 16 KiB batches", 16, true},
+	} {
 		if err := fresh(c, of.topic); err != nil {
 			return err
 		}
-		if err := pump(c, of.topic, recordsEach/of.records, of.records, bulkSize); err != nil {
-			return err
-		}
-		if err := settle(e.dir); err != nil {
-			return err
-		}
-		var read int64
-		_, wall, err := cost(c, func() (err error) {
-			read, err = drain(c, of.topic, recordsEach)
-			return err
+		rate, err := catchUpWith(c, of.topic, of.isEarly, func() error {
+			return errors.Join(pump(c, of.topic, behindRecords/of.records, of.records, bulkSize), settle(e.dir))
 		})
 		if err != nil {
 			return err
 		}
-		e.note("consume from behind, "+of.batches+" batches", "MB/s", float64(read)/mb/wall.Seconds())
+		e.note(of.measure, "MB/s", rate/mb)
 	}
 	return nil
+}
+
+// catchUpWith returns how many bytes a second a consumer reads once a topic is written. An early consumer is there
+// while it is written, and takes half a second for each fetch until then; another one comes afterwards.
+func catchUpWith(c *cluster.Cluster, topic string, isEarly bool, write func() error) (float64, error) {
+	var began time.Time
+	var failed error
+	written := make(chan struct{})
+	go func() {
+		failed, began = write(), time.Now()
+		close(written)
+	}()
+	if !isEarly {
+		<-written
+	}
+	var read atomic.Int64
+	err := consume(c, topic, behindRecords, func(bytes int) {
+		select {
+		case <-written:
+			read.Add(int64(bytes))
+			return
+		default:
+		}
+		select {
+		case <-written:
+		case <-time.After(500 * time.Millisecond):
+		}
+	})
+	<-written
+	return float64(read.Load()) / time.Since(began).Seconds(), errors.Join(failed, err)
 }

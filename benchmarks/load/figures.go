@@ -22,7 +22,18 @@ type figure struct {
 	// once says that one round is enough, and one configuration of Kafka: a turn has a value for each of many events,
 	// or takes minutes.
 	once bool
+	// beside, where it is not Kafka, is what troupe is measured beside.
+	beside peer
 }
+
+// A peer is what troupe takes turns with.
+type peer int
+
+const (
+	besideKafka peer = iota
+	besidePebble
+	besideNothing
+)
 
 // A turn is one system's measurement in one round.
 type turn struct {
@@ -46,8 +57,15 @@ func figures() []figure {
 		{name: "small", doc: "produce 100 B records in 1 MB batches", nodes: 1, run: small},
 		{name: "latency", doc: "single records of 1 KiB at 5 MB/s, without linger", nodes: 1, run: latency},
 		{
-			name: "behind", doc: "consume 1.2 GB that nobody has read yet, in batches of 1 MB and of 16 KiB", nodes: 1,
-			run: behind,
+			name: "behind", doc: "catch up with 1.2 GB, in batches of 1 MB and of 16 KiB", nodes: 1, run: behind,
+		},
+		{
+			name: "store", doc: "the load of latency, also while files are cleaned, beside the store of before",
+			nodes: 1, run: store, beside: besidePebble,
+		},
+		{
+			name: "soak", doc: "15 minutes at 100 MB/s with retention", nodes: 1, run: soak, once: true,
+			beside: besideNothing,
 		},
 		{name: "start", doc: "start on an empty folder", nodes: 1, run: start},
 		{name: "many", doc: "5,000 partitions: making them, restart after kill -9, and memory", nodes: 1, run: many},
@@ -57,6 +75,10 @@ func figures() []figure {
 			name: "latency-3",
 			doc: "records of 1 KiB at 5 MB/s to three replicas, through franz-go, without linger and with its " +
 				"defaults", nodes: 3, run: latency3,
+		},
+		{
+			name: "store-3", doc: "the load of latency-3, also while files are cleaned, beside the store of before",
+			nodes: 3, run: store, beside: besidePebble,
 		},
 		{
 			name:  "many-3",

@@ -16,7 +16,7 @@ import (
 
 func main() {
 	only := flag.String("only", "", "the figures to measure, joined by commas; all where it is empty")
-	rounds := flag.Int("rounds", 3, "how often each system has its turn")
+	rounds := flag.Int("rounds", 5, "how often each system has its turn")
 	out := flag.String("out", "", "folder for the results (default benchmarks/results)")
 	scratch := flag.String("scratch", "",
 		"folder for the brokers' data, on the disk that is to be measured (default the system's temporary one)")
@@ -61,9 +61,13 @@ func run(only string, rounds int, out, scratch string, touch int) error {
 	var r results
 	var failed []error // turns; what the others have measured is not lost with them
 	for _, f := range chosen {
-		systems, rounds := systems(root, binary, f.nodes), rounds
+		systems, err := systems(root, binary, f)
+		if err != nil {
+			return err
+		}
+		rounds := rounds
 		if f.once {
-			rounds, systems = 1, systems[:2]
+			rounds, systems = 1, systems[:min(2, len(systems))]
 		}
 		for round := range rounds {
 			for _, s := range systems {
@@ -80,13 +84,22 @@ func run(only string, rounds int, out, scratch string, touch int) error {
 }
 
 // systems are those that are measured, in their order. With several nodes each of them answers once two have a record.
-func systems(root, binary string, nodes int) []*cluster.System {
-	set := []string{fmt.Sprint("min.insync.replicas=", min(2, nodes))}
+func systems(root, binary string, f figure) ([]*cluster.System, error) {
+	set := []string{fmt.Sprint("min.insync.replicas=", min(2, f.nodes))}
+	switch f.beside {
+	case besidePebble:
+		earlier, err := cluster.BuildCommit(root, pebbleCommit, filepath.Dir(binary))
+		before := cluster.Troupe(earlier, set...)
+		before.Name = pebbleStore
+		return []*cluster.System{cluster.Troupe(binary, set...), before}, err
+	case besideNothing:
+		return []*cluster.System{cluster.Troupe(binary, append(set, soakSettings...)...)}, nil
+	}
 	return []*cluster.System{
 		cluster.Troupe(binary, set...),
 		cluster.Kafka(root, unsynced, set...),
 		cluster.Kafka(root, flushOne, append(set, "log.flush.interval.messages=1")...),
-	}
+	}, nil
 }
 
 // commitOf names the commit that is measured; a folder that is no clone has none.

@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -315,9 +316,14 @@ func pause(d time.Duration) {
 
 // drain reads all partitions from their start to an offset, and returns the bytes of the batches.
 func drain(nodes *cluster.Cluster, topic string, end int64) (int64, error) {
-	var mu sync.Mutex
-	total := int64(0)
-	err := together(nodes, topic, func(c *conn, p int32) error {
+	var total atomic.Int64
+	err := consume(nodes, topic, end, func(bytes int) { total.Add(int64(bytes)) })
+	return total.Load(), err
+}
+
+// consume is drain with a function that is told of each fetch's bytes, from a goroutine for each partition.
+func consume(nodes *cluster.Cluster, topic string, end int64, fetched func(bytes int)) error {
+	return together(nodes, topic, func(c *conn, p int32) error {
 		q := kmsg.NewPtrFetchRequest()
 		q.Version, q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.SessionEpoch = 11, 500, 1, 50<<20, -1
 		x := kmsg.NewFetchRequestTopicPartition()
@@ -325,7 +331,6 @@ func drain(nodes *cluster.Cluster, topic string, end int64) (int64, error) {
 		q.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{x}}}
 		at := &q.Topics[0].Partitions[0].FetchOffset
 		var buffer []byte
-		read := int64(0)
 		for *at < end {
 			if err := c.write(q); err != nil {
 				return err
@@ -348,13 +353,9 @@ func drain(nodes *cluster.Cluster, topic string, end int64) (int64, error) {
 					return err
 				}
 				*at = int64(b.NextOffset())
-				read += int64(len(b))
 			}
+			fetched(len(got.RecordBatches))
 		}
-		mu.Lock()
-		defer mu.Unlock()
-		total += read
 		return nil
 	})
-	return total, err
 }

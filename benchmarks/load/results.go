@@ -71,10 +71,11 @@ func spread(values []float64) (least, median, most float64) {
 }
 
 const (
-	ours      = "troupe"
-	unsynced  = "kafka"
-	flushOne  = "kafka flush=1"
-	missedFar = 3 // a target that is missed by more than this factor is a failure
+	ours        = "troupe"
+	unsynced    = "kafka"
+	flushOne    = "kafka flush=1"
+	pebbleStore = "troupe on Pebble"
+	missedFar   = 3 // a target that is missed by more than this factor is a failure
 )
 
 var systemNames = []string{ours, unsynced, flushOne}
@@ -104,8 +105,26 @@ var targets = map[string]target{
 	"memory with 5,000 partitions":  {bound: 250},
 	"memory under load":             {bound: 300},
 
-	"consume from behind, 1 MB batches":   {of: unsynced, bound: 0.9, least: true},
-	"consume from behind, 16 KiB batches": {of: unsynced, bound: 0.7, least: true},
+	"consume from behind, 1 MB batches":            {of: unsynced, bound: 0.9, least: true},
+	"consume from behind, 16 KiB batches":          {of: unsynced, bound: 0.7, least: true},
+	"consume after falling behind, 1 MB batches":   {of: unsynced, bound: 0.9, least: true},
+	"consume after falling behind, 16 KiB batches": {of: unsynced, bound: 0.7, least: true},
+
+	"ack p50 of the store":                          {of: pebbleStore, bound: 1},
+	"ack p99 of the store":                          {of: pebbleStore, bound: 0.5},
+	"ack p50 of the store while it cleans":          {of: pebbleStore, bound: 1},
+	"ack p99 of the store while it cleans":          {of: pebbleStore, bound: 0.5},
+	"3 nodes: ack p50 of the store":                 {of: pebbleStore, bound: 1},
+	"3 nodes: ack p99 of the store":                 {of: pebbleStore, bound: 0.5},
+	"3 nodes: ack p50 of the store while it cleans": {of: pebbleStore, bound: 1},
+	"3 nodes: ack p99 of the store while it cleans": {of: pebbleStore, bound: 0.5},
+
+	"soak: produce":                      {bound: 99, least: true},
+	"soak: memory":                       {bound: 300, worst: true},
+	"soak: disk, of what is allowed":     {bound: 1, worst: true},
+	"soak: ack p99, last third to first": {bound: 1.5},
+	"soak: memory, last third to first":  {bound: 1.1},
+	"soak: disk, last third to first":    {bound: 1.1},
 
 	"3 nodes: produce 1 KiB":                           {of: unsynced, bound: 1.5, least: true},
 	"3 nodes: CPU in":                                  {of: unsynced, bound: 0.5},
@@ -141,6 +160,8 @@ func (t target) String() string {
 		text += "× Kafka"
 	case flushOne:
 		text += "× flush=1"
+	case pebbleStore:
+		text += "× Pebble"
 	}
 	return text
 }
@@ -179,19 +200,36 @@ func (m *measure) verdict() (text string, far bool) {
 }
 
 // table returns the results for people: for each measure each system's minimum, median and maximum, troupe's median
-// as a ratio of Kafka's, and what has become of its target.
+// as a ratio of the others', and what has become of its target.
 func (r *results) table() string {
-	var w strings.Builder
-	w.WriteString("| measure | troupe | Kafka | Kafka flush=1 | troupe / Kafka | troupe / flush=1 | target | " +
-		"measured |\n|---|---|---|---|---|---|---|---|\n")
+	var kafka, pebble []*measure
 	for _, m := range r.Measures {
+		if len(m.all(pebbleStore)) > 0 {
+			pebble = append(pebble, m)
+		} else {
+			kafka = append(kafka, m)
+		}
+	}
+	text := "| measure | troupe | Kafka | Kafka flush=1 | troupe / Kafka | troupe / flush=1 | target | measured |\n" +
+		"|---|---|---|---|---|---|---|---|\n" + rows(kafka, systemNames)
+	if len(pebble) > 0 {
+		text += "\n| measure | troupe | troupe on Pebble (" + pebbleCommit[:7] + ") | ratio | target | measured |\n" +
+			"|---|---|---|---|---|---|\n" + rows(pebble, []string{ours, pebbleStore})
+	}
+	return text
+}
+
+// rows are those of a table of some systems, of which troupe is the first.
+func rows(measures []*measure, systems []string) string {
+	var w strings.Builder
+	for _, m := range measures {
 		name := m.Name
 		if m.Unit != "" {
 			name += ", " + m.Unit
 		}
 		fmt.Fprintf(&w, "| %s |", name)
 		medians := map[string]float64{}
-		for _, s := range systemNames {
+		for _, s := range systems {
 			least, median, most := spread(m.all(s))
 			medians[s] = median
 			if len(m.all(s)) == 0 {
@@ -200,7 +238,7 @@ func (r *results) table() string {
 			}
 			fmt.Fprintf(&w, " %s / **%s** / %s |", shown(least), shown(median), shown(most))
 		}
-		for _, s := range systemNames[1:] {
+		for _, s := range systems[1:] {
 			if medians[s] == 0 || medians[s] == never || medians[ours] == never {
 				w.WriteString(" |")
 				continue
