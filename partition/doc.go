@@ -22,14 +22,14 @@
 // entries from before the log begins with a snapshot: the state at the index before the log or, with a machine, at the
 // one that its stored rows are from, together with them. The caller says with SetLive which replicas are on live nodes.
 // Where most voters are lost for ever nothing but Recover helps, on an operator's word: one replica goes on alone with
-// what it has.
+// what it has. A replica whose store has lost some of its log to damage counts as lost, too (Incomplete).
 //
 // A new question is a type with the method ask, beside its answer: OffsetForLeaderEpoch and EpochEnd (offsets.go) are
 // an example of one that needs proof of leadership. What else it takes is told by actors/messages.
 //
 // The package also declares what it needs of its surroundings: Store, what keeps partitions on disk
-// (partition/logstore) as a Log, a Reader and a Cache, and Machine, the state machine of one key of an internal
-// partition (partition/controller, partition/group; partition/machinetest is a small example).
+// (partition/logstore) as a Log, a Reader, a Cache and a Mender, and Machine, the state machine of one key of an
+// internal partition (partition/controller, partition/group; partition/machinetest is a small example).
 //
 // # Non-obvious
 //

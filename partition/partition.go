@@ -56,6 +56,9 @@ type Partition struct {
 	state   *state
 	tail    tail
 	waiting purgatory
+	// See Incomplete.
+	incomplete bool
+	damage     *Damage
 
 	overlay
 	quiescence

@@ -31,6 +31,8 @@ type Survey struct {
 	Last                       consensus.Index
 	LastTerm, Term             consensus.Term // of the last entry, and the newest that it knows
 	Since                      consensus.Term `json:",omitempty"` // names the recovery that its log has gone through
+	// Incomplete says that its vote does not count, and that it may have had more (Partition.Incomplete).
+	Incomplete bool `json:",omitempty"`
 }
 
 // Follows tells whether it has a vote and a leader, or leads itself: it has heard of that one within an election
@@ -49,7 +51,7 @@ func (p *Partition) Survey() *Survey {
 		RaftID: p.o.RaftID, Leader: p.replica.Leader(), Voters: c.Voters, Outgoing: c.Outgoing, Learners: c.Learners,
 		LogStart: p.state.logStart, HighWatermark: p.state.highWatermark, LogEnd: p.end(),
 		Last: last, LastTerm: p.replica.Terms().Of(last), Term: p.replica.Term(),
-		Since: p.Since(),
+		Since: p.Since(), Incomplete: p.incomplete,
 	}
 }
 
@@ -81,7 +83,7 @@ func (s *Survey) Lost(there []uint64) bool {
 func (s *Survey) majority(of, there []uint64) bool {
 	n := 0
 	for _, id := range of {
-		if id == s.RaftID || slices.Contains(there, id) {
+		if id == s.RaftID && !s.Incomplete || slices.Contains(there, id) {
 			n++
 		}
 	}

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"errors"
 	"fmt"
 
 	"troupe/partition/consensus"
@@ -11,9 +12,10 @@ import (
 const restoreBytes = 4 << 20
 
 // Restore makes a replica from what its store holds. It reads the entries that the last checkpoint has not seen yet, so
-// it is called from a worker. The replica begins as a follower.
+// it is called from a worker. The replica begins as a follower. Where one of these entries is damaged its log ends
+// before that one, and it is Incomplete.
 func Restore(o Options, stored *Stored) (*Partition, error) {
-	p := &Partition{o: o, state: newState(), tail: tail{budget: o.Tails}}
+	p := &Partition{o: o, state: newState(), tail: tail{budget: o.Tails}, incomplete: stored.Incomplete}
 	base, err := newest(stored)
 	if err != nil {
 		return nil, fmt.Errorf("restore %s: %w", o.Name, err)
@@ -26,6 +28,10 @@ func Restore(o Options, stored *Stored) (*Partition, error) {
 	var unapplied []consensus.Entry
 	for next := max(p.state.applied, stored.Snapshot.Index) + 1; next <= stored.Last; {
 		entries, err := o.Read(next, stored.Last+1, restoreBytes)
+		if errors.As(err, &p.damage) {
+			p.incomplete, commit = true, min(commit, next-1)
+			break
+		}
 		if err != nil {
 			return nil, fmt.Errorf("restore %s: read entry %d: %w", o.Name, next, err)
 		}
@@ -43,6 +49,9 @@ func Restore(o Options, stored *Stored) (*Partition, error) {
 		next = entries[len(entries)-1].Index + 1
 	}
 	hard := stored.Hard.HardState
+	if p.incomplete {
+		hard.Commit = commit
+	}
 	if !stored.Hard.Known || hard.Replica == 0 && hard.Term >= o.Since { // an earlier version noted neither
 		hard.Since = o.Since
 	}
@@ -61,6 +70,11 @@ func Restore(o Options, stored *Stored) (*Partition, error) {
 	p.logEnd = p.state.highWatermark
 	return p, nil
 }
+
+// Incomplete tells whether the replica lacks some of what it has stored, and may have acknowledged. Damage is the entry
+// before which its log ends, and nil where the store has lost a write. Such a replica must take no part in raft: Survey
+// and Recover are all that it is good for.
+func (p *Partition) Incomplete() (is bool, damage *Damage) { return p.incomplete, p.damage }
 
 // A base is where a restart continues from.
 type base struct {

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"errors"
+	"fmt"
 
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
@@ -13,11 +14,12 @@ import (
 // All methods may be called from any goroutine. Append, Drop and SaveCheckpoint return at once; the others read, may
 // block on the disk and are called from a worker. Once the disk has failed a write or a read, the store is dead: it
 // fails every later write with the first error and writes nothing more, because what a disk holds after a failed fsync
-// is unknown. Damaged data is an error of that call alone.
+// is unknown. Damaged data is an error of that call alone; see Mender.
 type Store interface {
 	Log
 	Reader
 	Cache
+	Mender
 }
 
 // A Log is what raft needs of a store: entries by their indexes, hard states and snapshots.
@@ -70,6 +72,37 @@ type Cache interface {
 	SaveCheckpoint(p kafka.PartitionNumber, state []byte)
 }
 
+// A Mender finds entries whose bytes are not what was written, and takes copies in their place.
+//
+// A read ends before a damaged entry. A read that begins with one fails with a *Damage.
+type Mender interface {
+	// WatchDamage has tell called whenever a damaged entry is met, by a read or by the store's own work. It is called
+	// from any goroutine, and must not block.
+	WatchDamage(tell func(*Damage))
+
+	// Mend stores copies of consecutive entries of p in place of those that are there, durably. The log stays the same:
+	// Mend stops at the first entry that the log does not have with that term. It fails where the log has another entry
+	// of that index and term.
+	Mend(p kafka.PartitionNumber, copies []consensus.Entry) error
+}
+
+// A Damage is the error about an entry that can't be read from a disk that works.
+type Damage struct {
+	Partition kafka.PartitionNumber
+	// Index and Term name the entry on all replicas. The store keeps them apart from its bytes.
+	Index consensus.Index
+	Term  consensus.Term
+	Err   error // says where the entry lies
+}
+
+// Error names the entry and its place.
+func (d *Damage) Error() string {
+	return fmt.Sprintf("entry %d of partition %d: %v", d.Index, d.Partition, d.Err)
+}
+
+// Unwrap returns Err.
+func (d *Damage) Unwrap() error { return d.Err }
+
 // Stored is what a store holds of one partition.
 type Stored struct {
 	Hard HardStateOf
@@ -81,6 +114,9 @@ type Stored struct {
 	// Checkpoint is the newest one that the Cache has kept, nil where it has none. It may lie below the snapshot
 	// (then it is of no use) and never lies above Last.
 	Checkpoint []byte
+	// Incomplete says that a durable write was lost to damage. All else here is as it was before that write. It is said
+	// until the partition is written to again.
+	Incomplete bool
 }
 
 // HardStateOf is raft's hard state, and whether one was ever written.

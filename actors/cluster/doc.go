@@ -30,7 +30,8 @@
 //	key ──► replica, coordinator   what its machine asks others
 //	coordinator ──► replica    Attach, Shrink, Snapshot; Question: AppendRows, or ListOffsets for proof that it leads
 //	replica ──► replica        Step: raft's messages to the other replicas of the partition, on their nodes; Rest: its
-//	                           leader sleeps; Resigned: it leads no more; SnapshotPart, SnapshotAck
+//	                           leader sleeps; Resigned: it leads no more; SnapshotPart, SnapshotAck; ReadEntries
+//	replica ──► controller     RenewReplica: it has lost some of its log to damage
 //	replica ──► coordinator    Attached, Applied, Leading, SnapshotDue
 //	coordinator ──► directory  coordinator.Committed: rows of the metadata log, as they are applied
 //	replica, partitions ──► directory   Led: who leads, or that a replica is out of service, or in service again
@@ -56,7 +57,8 @@
 //	                           data of which it does not know can go
 //	node ──► controller        RegisterBroker; before it a FenceBroker of nobody, for proof that the controller leads
 //	store ──► directory        DiskFull
-//	store ──► replica          each write once it is durable; a worker ──► whoever asked: what it has read or loaded
+//	store ──► replica          each write once it is durable; Damaged
+//	a worker ──► who asked     what it has read or loaded
 //	connection ──► session     session.Arrived, session.Closed; sessions ──► session: that the node drains
 //	all of them ──► who asked  Reply
 //

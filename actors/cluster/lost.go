@@ -40,8 +40,10 @@ type LostPartition struct {
 	Empty bool `json:"empty,omitempty"`
 	// GivenUp says that another replica went on without this node's, by a recovery or a reassignment. That one may have
 	// newer records.
-	GivenUp bool          `json:"given_up,omitempty"`
-	Gone    []GoneReplica `json:"gone"`
+	GivenUp bool `json:"given_up,omitempty"`
+	// Incomplete says that this node's log ends early, because its disk holds damaged data. Later records are lost.
+	Incomplete bool          `json:"incomplete,omitempty"`
+	Gone       []GoneReplica `json:"gone"`
 	// AheadOn is another node, on which it is to be recovered: its replica has more of the log or, of the metadata, as
 	// much and the lower id, since nobody but that log decides between two that go on at the same time. It is null
 	// where it may be recovered here.
@@ -221,7 +223,7 @@ func (r *Operator) describe(image *metadata.Image, h heldReplica, s *partition.S
 		Partition: h.name.String(), Topic: unambiguous(image, h.name.Topic),
 		Replica: s.RaftID, term: s.Term, number: h.number,
 		LogStart: int64(s.LogStart), HighWatermark: int64(s.HighWatermark),
-		LogEnd: int64(s.LogEnd), Empty: s.Last == 0,
+		LogEnd: int64(s.LogEnd), Empty: s.Last == 0, Incomplete: s.Incomplete,
 		GivenUp: h.members.IsGivenUp(s.RaftID, s.Since),
 	}
 	if named, ok := replicaOn(image, h.number, r.nodeID); ok && named.RaftID != s.RaftID {
@@ -342,10 +344,12 @@ func (r *Operator) held(ctx context.Context) (*heldReplicas, error) {
 	return value.(*heldReplicas), nil
 }
 
-// ids are the other replicas that are there.
+// ids are the other replicas that are there, and can take part.
 func (l *LostPartition) ids() (ids []uint64) {
 	for i := range l.there {
-		ids = append(ids, l.there[i].RaftID)
+		if !l.there[i].Incomplete {
+			ids = append(ids, l.there[i].RaftID)
+		}
 	}
 	return ids
 }

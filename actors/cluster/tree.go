@@ -116,6 +116,10 @@ func Build(system *actors.System, o Options) (*Tree, error) {
 	reader := &replica.Reader{System: system, Store: o.Store, Router: router, Answers: answers}
 	env.ReadCold, env.Machines = reader.Read, o.Machines
 	t.Env = api.NewEnv(env)
+	o.Store.WatchDamage(func(d *partition.Damage) {
+		system.Root().Send(actors.At(messages.AddressOf(id), messages.ReplicaName(d.Partition)),
+			&messages.Damaged{Damage: d})
+	})
 	live := &liveSettings{start: s, nodeID: id, router: router, logger: system.Logger()}
 	template := newReplicaTemplate(replica.Options{
 		System: system, Router: router, Store: o.Store, Broker: id, Directory: t.Directory,

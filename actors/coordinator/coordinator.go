@@ -96,6 +96,7 @@ type coordinator struct {
 	replica *actor.PID
 
 	reading *loadedRows         // the load that is under way
+	damage  *damage             // that the last one has met; nil for none
 	later   []*messages.Applied // while it is
 	loaded  bool
 	leads   kafka.LeaderEpoch // the epoch in which its replica leads; 0 where it does not

@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"troupe/partition"
+	"troupe/partition/consensus"
 )
 
 // A Question asks a partition, which owns the body from then on. Answer: as the comment of the body's type says. Ask
@@ -47,6 +48,22 @@ type ReadCold struct {
 func (m *ReadCold) Undelivered() (*actor.PID, any) {
 	return m.Reply.refusal(kerr.NotLeaderForPartition)
 }
+
+// ReadEntries asks another replica for an entry that is damaged here, and for some after it. The replica answers from
+// its store, in whatever state it is. Answer: *Entries.
+type ReadEntries struct {
+	Index consensus.Index
+	Term  consensus.Term
+	Reply ReplyTo
+}
+
+// Undelivered refuses the read like a question.
+func (m *ReadEntries) Undelivered() (*actor.PID, any) {
+	return m.Reply.refusal(kerr.NotLeaderForPartition)
+}
+
+// Entries are consecutive entries of a log; none where it lacks the one that was asked for.
+type Entries struct{ Entries []consensus.Entry }
 
 // FetchEnd withdraws the wait of a partition.Fetch that carried the same ReplyTo.
 type FetchEnd struct{ Reply ReplyTo }

@@ -9,6 +9,9 @@ import (
 // Configure gives a replica its settings as they are from now on.
 type Configure struct{ Config partition.Config }
 
+// Damaged tells a replica that the store has met a damaged entry of its log.
+type Damaged struct{ *partition.Damage }
+
 // Led tells the directory who leads a partition. Without a Replica in it the sender, on the broker that it names, has
 // stopped leading in that epoch, or has failed for good, or is in service again after that.
 type Led struct {

@@ -34,6 +34,9 @@
 // and only says what it holds. Its data goes when the partition is led without it. Until then an operator can have it
 // go on after all.
 //
+// An entry that the store finds damaged is fetched from another replica (mend.go). A replica that can't be loaded whole
+// stands by until that is done. Where it can't be done the replica is given up, once the partition is led without it.
+//
 // It imports partition, actors, actors/messages and actors/topology. Who may read what, and from when on, is never
 // decided here.
 package replica

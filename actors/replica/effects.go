@@ -12,7 +12,7 @@ import (
 
 // turn carries out what the partition wants after a burst of messages.
 func (r *replica) turn() {
-	if r.p == nil {
+	if r.p == nil || r.incomplete { // a write would pass for the next one of a whole log
 		return
 	}
 	e := r.p.Ready(r.o.System.Now())

@@ -84,7 +84,7 @@ func (r *replica) setPeers() {
 func (r *replica) look() {
 	was, now := r.peers.seen, r.o.Router.View().Nodes
 	r.peers.seen = now
-	if r.p == nil || r.givenUp {
+	if r.p == nil || !r.takesPart() {
 		return
 	}
 	r.setPeers()

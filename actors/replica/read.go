@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"runtime/debug"
@@ -75,16 +76,24 @@ func (r *Reader) work(number kafka.PartitionNumber, to messages.ReplyTo, f func(
 		value, err := guarded(f)
 		switch {
 		case err != nil:
-			name, _ := r.Router.View().Image.NameOf(number)
-			level.Error(r.System.Logger()).Log(
-				"msg", "can't read the log", "partition", name, "number", number, "err", err,
-			)
-			return &messages.Reply{Slot: to.Slot, Err: kerr.KafkaStorageError}
+			return &messages.Reply{Slot: to.Slot, Err: r.unread(number, err)}
 		case value == nil:
 			return nil
 		}
 		return &messages.Reply{Slot: to.Slot, Value: value}
 	})
+}
+
+// unread returns what a client is told of a read that has failed. It asks again after KAFKA_STORAGE_ERROR, and by then
+// a damaged entry may be mended. Where no other replica has a copy it gets CORRUPT_MESSAGE, which its application sees.
+func (r *Reader) unread(number kafka.PartitionNumber, err error) error {
+	image := r.Router.View().Image
+	name, isKnown := image.NameOf(number)
+	level.Error(r.System.Logger()).Log("msg", "can't read the log", "partition", name, "number", number, "err", err)
+	if isKnown && errors.As(err, new(*partition.Damage)) && len(image.Partition(name).All()) == 1 {
+		return kerr.CorruptMessage
+	}
+	return kerr.KafkaStorageError
 }
 
 // guarded makes an error of a panic.

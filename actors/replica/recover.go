@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"github.com/asynkron/protoactor-go/actor"
 	"github.com/go-kit/log/level"
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -13,7 +12,7 @@ import (
 
 // goOnAlone makes this replica the only voter of its partition, where that is lost. Its replacement takes over within
 // the same actor, made from the log as after a panic, which it is not. Whoever waits is told to try again.
-func (r *replica) goOnAlone(ctx actor.Context, m *messages.RecoverReplica) {
+func (r *replica) goOnAlone(m *messages.RecoverReplica) {
 	if r.p == nil {
 		r.answer(m.Reply, nil, r.notLoaded())
 		return
@@ -35,17 +34,28 @@ func (r *replica) goOnAlone(ctx actor.Context, m *messages.RecoverReplica) {
 	r.o.Store.Append(&w.Write)
 	r.dismiss()
 	r.p = nil
+	r.replace().recoveryReply = &m.Reply
+	r.replacement.load()
+}
+
+// replace returns the incarnation that takes over within the same actor. It has not loaded its log yet.
+func (r *replica) replace() *replica {
 	r.replacement = &replica{
-		o: *r.shared, shared: r.shared, coordinator: r.coordinator, asked: r.asked, recoveryReply: &m.Reply,
+		o: *r.shared, shared: r.shared, self: r.self, parent: r.parent, coordinator: r.coordinator, asked: r.asked,
+		peers: r.peers, high: r.high,
 	}
-	r.replacement.start(ctx)
+	return r.replacement
 }
 
 // isGivenUp tells whether the replica has what was given up: another one went on without it. It may be another replica
-// of this node whose data that is.
+// of this node whose data that is. A replica that is incomplete is given up as soon as the metadata names it no more.
 func (r *replica) isGivenUp() bool {
-	return r.shared.Members.IsGivenUp(r.o.Partition.RaftID, r.p.Since())
+	m, id := r.shared.Members, r.o.Partition.RaftID
+	return m.IsGivenUp(id, r.p.Since()) || r.incomplete && m.ReplicaOn(r.o.Broker) != id
 }
+
+// takesPart tells whether the replica is one of its raft group. Otherwise it stands by.
+func (r *replica) takesPart() bool { return !r.givenUp && !r.incomplete }
 
 // giveUp has the replica take no part any more, at once: with the others that were given up it might be a majority of
 // what was. Its data stays until the partition is led for good without it. Where the one that went on is lost for ever
@@ -55,7 +65,7 @@ func (r *replica) giveUp() {
 	s := r.p.Survey()
 	const message = "the partition went on without this replica, which was given up on an operator's word: " +
 		"it takes no part any more"
-	if !r.givenUp {
+	if r.takesPart() {
 		level.Warn(r.o.System.Logger()).Log(
 			"msg", message, "partition", r.o.Partition.Name,
 			"epoch", r.p.Epoch(), "high_watermark", s.HighWatermark, "log_end", s.LogEnd,
@@ -75,12 +85,9 @@ func (r *replica) giveUp() {
 // replaceGivenUp has a replacement stand by as the replica that the node is to have. Where it is to have none the
 // replacement has no raft id, and waits for its end.
 func (r *replica) replaceGivenUp() {
-	next := &replica{
-		o: *r.shared, shared: r.shared, self: r.self, parent: r.parent, coordinator: r.coordinator, asked: r.asked,
-		peers: r.peers, high: r.high, givenUp: true,
-	}
-	next.o.Partition.RaftID = r.o.Members.ReplicaOn(r.o.Broker)
-	if r.replacement = next; next.o.Partition.RaftID != 0 {
+	next := r.replace()
+	next.givenUp, next.o.Partition.RaftID = true, r.o.Members.ReplicaOn(r.o.Broker)
+	if next.o.Partition.RaftID != 0 {
 		r.shared.Partition.RaftID = next.o.Partition.RaftID
 		next.load()
 	}
@@ -91,7 +98,8 @@ func (r *replica) standsBy() bool {
 	return r.givenUp && r.o.Partition.RaftID == r.o.Members.ReplicaOn(r.o.Broker)
 }
 
-// standBy answers what the replica holds, and nothing else.
+// standBy answers what the replica holds, and nothing else. An incomplete one tells its coordinator, too: without the
+// rows of the metadata a node knows neither the other nodes nor what an operator could recover.
 func (r *replica) standBy(message any) {
 	if m, ok := message.(*messages.Question); ok {
 		if _, ok := m.Body.(*partition.SurveyReplica); ok {
@@ -100,6 +108,9 @@ func (r *replica) standBy(message any) {
 		}
 	}
 	r.refuse(message)
+	if _, ok := message.(*messages.Attach); ok && !r.givenUp {
+		r.attach()
+	}
 }
 
 // current is the incarnation that is at work.

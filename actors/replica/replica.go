@@ -86,6 +86,9 @@ type replica struct {
 	receiving *receiving          // the snapshot that comes, nil where none does
 	high      *atomic.Int64       // the high watermark, for whoever wants to know it without asking
 	parent    *actor.PID
+	mending   *mending // the damaged entry that is being fetched, nil where none is
+	// incomplete says that the log that was loaded lacks some of what was stored. The replica takes no part (mend.go).
+	incomplete bool
 	// replacement is the incarnation that has taken over within the same actor, where this one went on alone or was
 	// given up.
 	replacement *replica
@@ -120,7 +123,7 @@ func (r *replica) Receive(ctx actor.Context) {
 		for message := range m.All() {
 			now := r.current()
 			if q, ok := message.(*messages.RecoverReplica); ok {
-				now.goOnAlone(ctx, q)
+				now.goOnAlone(q)
 				continue
 			}
 			now.handle(message)
@@ -150,16 +153,7 @@ func (r *replica) load() {
 	o.Read = func(lo, hi consensus.Index, maxBytes int) ([]consensus.Entry, error) {
 		return r.o.Store.Entries(o.Number, lo, hi, maxBytes)
 	}
-	if pace := r.o.Pace; pace != nil {
-		o.ReadBehind = func(lo, hi consensus.Index, maxBytes int) ([]consensus.Entry, error) {
-			if !pace.may(r.o.System.Now()) {
-				return nil, nil
-			}
-			entries, err := o.Read(lo, hi, maxBytes)
-			pace.spend(entries)
-			return entries, err
-		}
-	}
+	o.ReadBehind = r.readBehind
 	o.Warn = func(message string) {
 		level.Warn(r.o.System.Logger()).Log("msg", message, "partition", o.Name, "from", "raft")
 	}
@@ -167,6 +161,22 @@ func (r *replica) load() {
 		p, err := guarded(func() (*partition.Partition, error) { return restore(r.o.Store, o) })
 		return &actors.Task{Of: r, Do: func() { r.begin(p, err) }}
 	})
+}
+
+// readBehind reads for a follower. That waits for its turn, and for a damaged entry to be mended.
+func (r *replica) readBehind(lo, hi consensus.Index, maxBytes int) ([]consensus.Entry, error) {
+	pace := r.o.Pace
+	if pace != nil && !pace.may(r.o.System.Now()) {
+		return nil, nil
+	}
+	entries, err := r.o.Store.Entries(r.o.Partition.Number, lo, hi, maxBytes)
+	if errors.As(err, new(*partition.Damage)) {
+		return nil, nil
+	}
+	if pace != nil {
+		pace.spend(entries)
+	}
+	return entries, err
 }
 
 func restore(store partition.Log, o partition.Options) (*partition.Partition, error) {
@@ -207,11 +217,17 @@ func (r *replica) handle(message any) {
 	case *messages.Look:
 		r.look()
 		return
+	case *messages.ReadEntries:
+		r.giveEntries(m)
+		return
+	case *messages.Reply:
+		r.fetched(m)
+		return
 	}
 	switch {
 	case r.p == nil:
 		r.refuse(message)
-	case r.givenUp:
+	case !r.takesPart():
 		r.standBy(message)
 	default:
 		r.serve(message)
@@ -225,11 +241,15 @@ func (r *replica) begin(p *partition.Partition, err error) {
 	}
 	r.p = p
 	r.p.Configure(r.o.Partition.Config)
+	r.incomplete, _ = p.Incomplete()
 	switch {
 	case r.standsBy():
 		return
 	case r.isGivenUp():
 		r.giveUp()
+		return
+	case r.incomplete:
+		r.beginIncomplete()
 		return
 	}
 	r.join()
@@ -271,7 +291,7 @@ var errNoCoordinator = errors.New("the partition's coordinator has failed too of
 
 // stop notes the state, so that the next start has little to read, and sends everybody away.
 func (r *replica) stop() {
-	if r.p != nil {
+	if r.p != nil && !r.incomplete {
 		r.p.Checkpoint()
 		if state := r.p.Ready(r.o.System.Now()).Checkpoint; state != nil {
 			r.o.Store.SaveCheckpoint(r.o.Partition.Number, state)
@@ -298,6 +318,9 @@ func (r *replica) dismiss() {
 		r.answer(to, nil, errNotLeader)
 	}
 	r.endSendings()
+	if r.incomplete {
+		r.tellOutOfService(false)
+	}
 	if r.recoveryReply != nil {
 		r.answer(*r.recoveryReply, nil, errNotLeader)
 		r.recoveryReply = nil

@@ -16,6 +16,8 @@ func (r *replica) serve(message any) {
 		r.ask(m)
 	case *messages.ReadCold: // of a session on another node
 		r.o.Reader.Read(r.self, m)
+	case *messages.Damaged:
+		r.mend(m.Damage)
 	case *messages.FetchEnd:
 		if number, ok := r.tickets.withdraw(m.Reply); ok {
 			r.p.EndFetch(number)

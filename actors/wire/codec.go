@@ -65,6 +65,11 @@ var kinds = newTable(append(questions,
 		coldFields(c, &m.ColdRead)
 		c.replyTo(&m.Reply)
 	}),
+	as(19, actors.Data, func(c *coder, m *messages.ReadEntries) {
+		natural(c, &m.Index)
+		natural(c, &m.Term)
+		c.replyTo(&m.Reply)
+	}),
 	as(20, actors.Data, coordinateFields),
 	as(21, actors.Data, coordinateAllFields),
 )...)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/actors/messages"
+	"troupe/partition/consensus"
 	"troupe/partition/controller"
 	"troupe/partition/group"
 	"troupe/partition/kafka"
@@ -31,6 +33,15 @@ var values = newTable(append(answers,
 	as(45, 0, jsonFields[controller.ReassignmentsDone]),
 	as(46, 0, jsonFields[controller.MoveReplicas]),
 	as(61, 0, jsonFields[controller.RecoverPartitions]),
+	as(62, 0, jsonFields[controller.RenewReplica]),
+	as(63, 0, func(c *coder, m *messages.Entries) {
+		list(c, &m.Entries, func(c *coder, e *consensus.Entry) {
+			natural(c, &e.Index)
+			natural(c, &e.Term)
+			natural(c, &e.Kind)
+			large(c, &e.Data)
+		})
+	}),
 	row{kind: 42, typ: reflect.TypeFor[kafka.TopicID](), fields: topicIDFields},
 )...)
 

@@ -153,6 +153,9 @@ func describeLost(l *cluster.LostPartition) string {
 		words += fmt.Sprintf("  kept: %s, %d known to be committed\n", recordsOf(l.Partition, l.LogStart, l.LogEnd),
 			l.HighWatermark-l.LogStart)
 	}
+	if l.Incomplete {
+		words += "  given up: what this node has written after that, which begins with damaged data\n"
+	}
 	if l.GivenUp {
 		words += "  another replica went on without this one; name it or its topic to recover it\n"
 	}

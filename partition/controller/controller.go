@@ -90,6 +90,8 @@ func (c *Controller) Handle(_ time.Time, r *partition.Request) (out partition.Ou
 		c.reassignmentsDone(&out, body)
 	case *RecoverPartitions:
 		err = c.recoverPartitions(&out, body)
+	case *RenewReplica:
+		c.renewReplica(&out, body)
 	case *kmsg.AlterConfigsRequest:
 		response = c.alterConfigs(&out, body)
 	case *kmsg.IncrementalAlterConfigsRequest:

@@ -11,7 +11,8 @@
 //
 // Where a partition's majority is lost for ever, one replica goes on (RecoverPartitions); where the metadata's own is,
 // the brokers that are given up are lost in their rows, which stand in the log of the replica that goes on. Numbers and
-// ids that the lost ones may have given are passed over from then on.
+// ids that the lost ones may have given are passed over from then on. One replica that is damaged gets a new raft id
+// (RenewReplica).
 //
 // A topic grows where nobody has said how many replicas it has: each partition has one while there are fewer than three
 // brokers, and three from then on. It never has two, which would stop with either broker. Both new replicas come in one

@@ -61,3 +61,26 @@ func recovered(p metadata.Partition, on kafka.BrokerID, s Survivor, free uint64)
 	renew(&p, func(id kafka.BrokerID) bool { return id != on }, free)
 	return p
 }
+
+// RenewReplica says that a replica has lost some of its log to damage. It gets a new raft id, like one whose disk was
+// replaced: it follows as a learner, and votes once it has the log. Nothing happens where the row has another replica
+// on the broker by now, or names another recovery. Its answer is nil.
+type RenewReplica struct {
+	Number kafka.PartitionNumber
+	Broker kafka.BrokerID
+	RaftID uint64
+	Since  consensus.Term
+}
+
+func (c *Controller) renewReplica(out *partition.Outcome, q *RenewReplica) {
+	tp, ok := c.image.NameOf(q.Number)
+	if !ok {
+		return
+	}
+	e := newEdit(c.image)
+	p := e.partition(tp)
+	if r, ok := p.ReplicaOn(q.Broker); ok && r.RaftID == q.RaftID && p.Since == q.Since {
+		renew(p, func(id kafka.BrokerID) bool { return id == q.Broker }, unheardRaftIDs(c.image))
+		c.write(out, e.rows()...)
+	}
+}

@@ -79,6 +79,12 @@ func TestRecoverPartitions(t *testing.T) {
 			},
 			{recoverOn(4, 5, 1), "written", "4:5 since 50007 but 5"},
 		}},
+		{"a damaged replica is renewed once, and not after it has gone on alone", []step{
+			{&RenewReplica{Broker: 2, RaftID: 2}, "written", "1:1 2:4 3:3"},
+			{&RenewReplica{Broker: 2, RaftID: 2}, "", "1:1 2:4 3:3"},
+			{recoverOn(3, 3, 1), "written", "1:5 2:6 3:3 since 50001 but 3"},
+			{&RenewReplica{Broker: 3, RaftID: 3}, "", "1:5 2:6 3:3 since 50001 but 3"},
+		}},
 		{"refusals", []step{
 			{recoverOn(4, 4, 1), "INVALID_REQUEST: Broker 4 has no replica of t-0.", "1:1 2:2 3:3"},
 			{recoverOn(2, 2, 1, 9), "UNKNOWN_TOPIC_OR_PARTITION: There is no partition of number 9.", "1:1 2:2 3:3"},
@@ -98,6 +104,8 @@ func TestRecoverPartitions(t *testing.T) {
 				switch body := s.body.(type) {
 				case *ReassignmentsDone:
 					body.Reached[0].Number = number
+				case *RenewReplica:
+					body.Number = number
 				case *RecoverPartitions:
 					body.Survivors[0].Number = number
 				}

@@ -25,11 +25,7 @@ func (x *index) apply(write []recordlog.Frame) (isDue bool, err error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	p, end := write[0].Partition, write[len(write)-1].Place().End()
-	l := x.logs[p]
-	if l == nil {
-		l = &partitionLog{}
-		x.logs[p] = l
-	}
+	l := x.logOf(p)
 	switch {
 	case end <= l.saved: // the rows have it
 	case l.isAppendedBy(write):
@@ -48,6 +44,16 @@ func (x *index) apply(write []recordlog.Frame) (isDue bool, err error) {
 	return x.unsaved >= unsavedMax || int64(end-x.saved) >= x.records.FileBytes(), nil
 }
 
+// logOf returns a partition, which may be new. It is called with the lock.
+func (x *index) logOf(p kafka.PartitionNumber) *partitionLog {
+	l := x.logs[p]
+	if l == nil {
+		l = &partitionLog{}
+		x.logs[p] = l
+	}
+	return l
+}
+
 // isAppendedBy tells whether a write only adds entries after the last one, and sets the hard state. Nearly all do, and
 // stay in memory until the next save.
 func (l *partitionLog) isAppendedBy(write []recordlog.Frame) bool {
@@ -57,6 +63,7 @@ func (l *partitionLog) isAppendedBy(write []recordlog.Frame) bool {
 
 // append takes a hard state, or the entry after the last one.
 func (l *partitionLog) append(f *recordlog.Frame) error {
+	l.isIncomplete = false
 	if f.Kind == recordlog.HardState {
 		v := varints{row: f.Data}
 		l.hard = partition.HardStateOf{HardState: readHardState(&v), Known: true}
@@ -135,6 +142,7 @@ func (x *index) truncate(b *pebble.Batch, l *partitionLog, p kafka.PartitionNumb
 
 // setSnapshot replaces the snapshot, and deletes its chunks. The runs below it stay until they are swept.
 func (l *partitionLog) setSnapshot(b *pebble.Batch, f *recordlog.Frame) {
+	l.isIncomplete = false
 	l.deleteChunks(b, f.Partition)
 	must(b.Set(key(snapshotKey, f.Partition), append(appendNumbers(nil, f.Index, f.Term), f.Data...), nil))
 	if l.snapshot = consensus.Index(f.Index); l.last <= l.snapshot {

@@ -71,19 +71,24 @@ func (c *cleaner) run(ctx context.Context) {
 // Clean gives back the space of entries that are not needed any more, as far as that is worth it. What a lack of space
 // or damaged data keeps it from is tried again by the next call; a disk that fails ends the store.
 func (s *Store) Clean(ctx context.Context) error {
+	return s.withCleaner(func(c *cleaner) error {
+		defer func() { c.buffer = nil }()
+		return errors.Join(c.settle(c.freeFiles(ctx)), c.settle(c.sortFetched(ctx)), c.settle(c.moveOld(ctx)))
+	})
+}
+
+// withCleaner lets one caller at a time copy entries and free files.
+func (s *Store) withCleaner(do func(*cleaner) error) error {
 	if err := s.enter(); err != nil {
 		return err
 	}
 	defer s.users.Done()
-	c := &s.cleaner
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	s.cleaner.mu.Lock()
+	defer s.cleaner.mu.Unlock()
 	if err := s.Err(); err != nil {
 		return err
 	}
-	err := errors.Join(c.settle(c.freeFiles(ctx)), c.settle(c.sortFetched(ctx)), c.settle(c.moveOld(ctx)))
-	c.buffer = nil
-	return err
+	return do(&s.cleaner)
 }
 
 // settle deals with the error of a step. Copies that the index does not know are waste, and their files are closed.
@@ -130,7 +135,7 @@ func (c *cleaner) freeFiles(ctx context.Context) error {
 }
 
 // passOver returns an error that was met in a file, unless it is damage. Then the file is left alone from now on, until
-// nothing in it is needed any more.
+// something is mended, or nothing in the file is needed any more.
 func (c *cleaner) passOver(f recordlog.File, err error) error {
 	if !isDamage(err) {
 		return err

@@ -14,7 +14,7 @@ import (
 const movedAtOnce = 64
 
 // empty copies the runs of some files of one generation to the next one, sorted by partition, and has the index point
-// there. A run that is damaged stays where it is.
+// there. A damaged entry stays where it is, with the rest of its run.
 func (c *cleaner) empty(ctx context.Context, files ...usage) error {
 	type entries struct {
 		partition   kafka.PartitionNumber
@@ -64,19 +64,23 @@ func (c *cleaner) copy(p kafka.PartitionNumber, first, last consensus.Index, gen
 	if len(frames) == 0 {
 		return err
 	}
-	was := frames[len(frames)-1].Position
+	return c.put(frames, frames[len(frames)-1].Position, generation)
+}
+
+// put writes consecutive entries, no more than a run takes, to a generation. Was is where the last one lies so far.
+func (c *cleaner) put(frames []recordlog.Frame, was recordlog.Position, generation int) error {
 	if c.copiers[generation] == nil {
 		c.copiers[generation] = c.store.records.Copier(generation)
 	}
 	if err := c.copiers[generation].Append(frames); err != nil {
 		return err
 	}
-	r := run{partition: p, first: consensus.Index(frames[0].Index)}
+	r := run{partition: frames[0].Partition, first: consensus.Index(frames[0].Index)}
 	for i := range frames {
 		r.entries = append(r.entries, locate(&frames[i]))
 	}
 	c.moves = append(c.moves, recordlog.Frame{
-		Kind: recordlog.Moved, Partition: p, Index: uint64(r.last()), Commit: uint64(was), Data: r.encode(),
+		Kind: recordlog.Moved, Partition: r.partition, Index: uint64(r.last()), Commit: uint64(was), Data: r.encode(),
 	})
 	return nil
 }

@@ -2,7 +2,6 @@ package logstore
 
 import (
 	"encoding/binary"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -47,6 +46,7 @@ type partitionLog struct {
 	lastTerm       consensus.Term
 	chunks         uint64 // how many the snapshot has
 	old            consensus.Index
+	isIncomplete   bool // see partition.Stored
 	// saved is the position up to which the rows have the partition's writes. A start passes over those before it. So
 	// a partition that is dropped keeps its row, until index.saved has passed the drop.
 	saved recordlog.Position
@@ -57,7 +57,9 @@ type partitionLog struct {
 	swept   consensus.Index // no run has an entry up to here. Invariant: swept <= snapshot
 }
 
-func (l *partitionLog) isEmpty() bool { return !l.hard.Known && l.last == 0 && l.chunks == 0 }
+func (l *partitionLog) isEmpty() bool {
+	return !l.hard.Known && l.last == 0 && l.chunks == 0 && !l.isIncomplete
+}
 
 // hasOld tells whether entries of the log lie in rows of an earlier format.
 func (l *partitionLog) hasOld() bool { return l.old > l.snapshot }
@@ -68,8 +70,12 @@ func (l *partitionLog) recentRun(p kafka.PartitionNumber) run {
 
 // encode returns the partition's row: varints, of which those of the hard state are left out where there is none.
 func (l *partitionLog) encode() []byte {
+	incomplete := uint64(0)
+	if l.isIncomplete {
+		incomplete = 1
+	}
 	row := appendVarints(make([]byte, 0, 48),
-		uint64(l.saved), uint64(l.snapshot), uint64(l.last), uint64(l.lastTerm), l.chunks, uint64(l.old))
+		uint64(l.saved), uint64(l.snapshot), uint64(l.last), uint64(l.lastTerm), l.chunks, uint64(l.old), incomplete)
 	if l.hard.Known {
 		row = appendHardState(row, &l.hard.HardState)
 	}
@@ -81,7 +87,7 @@ func decodePartitionLog(p kafka.PartitionNumber, row []byte) (*partitionLog, err
 	l := &partitionLog{
 		saved: recordlog.Position(v.unsigned()), snapshot: consensus.Index(v.unsigned()),
 		last: consensus.Index(v.unsigned()), lastTerm: consensus.Term(v.unsigned()),
-		chunks: v.unsigned(), old: consensus.Index(v.unsigned()),
+		chunks: v.unsigned(), old: consensus.Index(v.unsigned()), isIncomplete: v.unsigned() == 1,
 	}
 	if len(v.row) > 0 {
 		l.hard = partition.HardStateOf{HardState: readHardState(&v), Known: true}
@@ -100,25 +106,6 @@ func (x *index) load() (err error) {
 		x.logs[partitionOf(key)], err = decodePartitionLog(partitionOf(key), row)
 		return err
 	})
-}
-
-// replay applies the writes that the rows lack, and returns where the record log ends.
-func (x *index) replay() (end recordlog.Position, err error) {
-	newest := x.saved
-	for _, l := range x.logs {
-		newest = max(newest, l.saved)
-	}
-	end, err = x.records.Scan(x.saved, func(write []recordlog.Frame) error {
-		isDue, err := x.apply(write)
-		if isDue {
-			return x.save()
-		}
-		return err
-	})
-	if err == nil && end < newest {
-		err = fmt.Errorf("the log ends at position %x, and had reached %x: %w", uint64(end), uint64(newest), ErrDamaged)
-	}
-	return end, err
 }
 
 // savedPosition returns the position before which the rows have all writes.

@@ -20,7 +20,7 @@ func (s *Store) Load(p kafka.PartitionNumber) (*partition.Stored, error) {
 	err := s.view(p, func(v *view) {
 		out = &partition.Stored{
 			Hard: v.hard, Snapshot: v.readSnapshot(), Last: v.last, LastTerm: v.lastTerm,
-			Checkpoint: v.row(key(checkpointKey, p)),
+			Checkpoint: v.row(key(checkpointKey, p)), Incomplete: v.isIncomplete,
 		}
 	})
 	if err != nil {
@@ -49,12 +49,13 @@ func decodeSnapshot(p kafka.PartitionNumber, row []byte) (partition.Snapshot, er
 	}, nil
 }
 
-// Partitions lists the partitions that have a hard state, which every replica writes before anything else.
+// Partitions lists the partitions that have a hard state, which every replica writes before anything else, or may have
+// lost it.
 func (s *Store) Partitions() ([]kafka.PartitionNumber, error) {
 	if err := s.await(); err != nil {
 		return nil, err
 	}
-	return s.index.partitions(func(l *partitionLog) bool { return l.hard.Known }), nil
+	return s.index.partitions(func(l *partitionLog) bool { return l.hard.Known || l.isIncomplete }), nil
 }
 
 // Chunks hands out the machine's rows that belong to the snapshot; see partition.Log.

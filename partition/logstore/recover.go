@@ -30,7 +30,7 @@ func (s *Store) recover() error {
 	} else if err != nil {
 		return err
 	}
-	end, err := s.index.replay()
+	end, err := s.index.replay(s.o.Logger)
 	if errors.Is(err, errUnapplied) && isDamage(err) {
 		return fmt.Errorf("%s: %w", s.adviseReindex(), err)
 	} else if err != nil {
@@ -39,12 +39,28 @@ func (s *Store) recover() error {
 	if s.identity, err = readIdentity(s.index.db); err != nil {
 		return err
 	}
-	if !s.cleaner.dump.exists() {
-		if _, err := s.cleaner.renewDump(); err != nil {
-			return err
-		}
+	if err := s.ensureDump(); err != nil {
+		return err
 	}
 	s.writer, err = s.records.Resume(end)
+	return err
+}
+
+// ensureDump writes a dump where there is none, and where a partition is incomplete. No replay may meet that damage
+// again, from the index or from the dump: it would pass over the partition's writes that are still to come, too.
+func (s *Store) ensureDump() error {
+	isIncomplete := len(s.index.partitions(func(l *partitionLog) bool { return l.isIncomplete })) > 0
+	if isIncomplete {
+		if err := s.save(); err != nil {
+			return err
+		}
+	} else if s.cleaner.dump.exists() {
+		return nil
+	}
+	ok, err := s.cleaner.renewDump()
+	if !ok && err == nil && s.cleaner.dump.exists() {
+		return s.cleaner.removeDump()
+	}
 	return err
 }
 
@@ -137,7 +153,7 @@ func (s *Store) rebuild(x *index) error {
 	if err := x.load(); err != nil {
 		return err
 	}
-	if _, err := x.replay(); err != nil {
+	if _, err := x.replay(s.o.Logger); err != nil {
 		return err
 	}
 	if old := x.partitions((*partitionLog).hasOld); len(old) > 0 {

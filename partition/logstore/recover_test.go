@@ -72,15 +72,11 @@ func TestIndexIsSavedWhenDue(t *testing.T) {
 }
 
 // What a start needs of the log, and does not find, is an error and no early end.
-func TestStartOnADamagedLog(t *testing.T) {
+func TestStartWithoutAFile(t *testing.T) {
 	for name, c := range map[string]struct {
 		damage func(fs vfs.FS, newest string) error
 		want   string
 	}{
-		"bytes that were synced": {
-			func(fs vfs.FS, newest string) error { overwrite(t, fs, newest, 20_000); return nil },
-			"no valid frame lies here, though the file was synced beyond it",
-		},
 		"the newest file": {func(fs vfs.FS, newest string) error { return fs.Remove(newest) }, "no file in"},
 		"all files":       {func(fs vfs.FS, _ string) error { return fs.RemoveAll("data/records") }, "no file in"},
 	} {

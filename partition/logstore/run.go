@@ -17,13 +17,14 @@ const (
 
 // A location is what the index knows of one entry.
 type location struct {
-	recordlog.Place              // with position 0 for an entry in a row of an earlier format
+	recordlog.Place // with position 0 for an entry in a row of an earlier format
+	term            consensus.Term
 	next            kafka.Offset // after the entry's last record; 0 where it is no batch
 	timestamp       int64        // no record of the entry has a later one
 }
 
 func locate(f *recordlog.Frame) location {
-	at := location{Place: f.Place(), timestamp: -1}
+	at := location{Place: f.Place(), term: consensus.Term(f.Term), timestamp: -1}
 	if b := f.RecordBatch(); b != nil {
 		at.next, at.timestamp = b.NextOffset(), b.MaxTimestamp()
 	}
@@ -60,24 +61,38 @@ func (r *run) bytes() (n int64) {
 	return n
 }
 
-// encode returns the run's row, which takes about 5 bytes an entry: the latest timestamp of all, then three varints for
-// each entry. These are the gap after the frame before, the length of the data with a bit for 'is a batch' and, for a
-// batch, its next offset less that of the batch before.
+// The low bits of an entry's length in a run's row.
+const (
+	isBatch = 1 << iota
+	hasNewTerm
+	lengthShift = iota
+)
+
+// encode returns the run's row, which takes about 5 bytes an entry: the latest timestamp of all, then varints for each
+// entry. These are the gap after the frame before, the length of the data with two bits, the term where it is new and,
+// for a batch, its next offset less that of the batch before.
 func (r *run) encode() []byte {
 	latest := int64(-1)
 	for i := range r.entries {
 		latest = max(latest, r.entries[i].timestamp)
 	}
 	row := binary.AppendVarint(make([]byte, 0, 24+6*len(r.entries)), latest)
-	end, next := recordlog.Position(0), kafka.Offset(0)
+	end, term, next := recordlog.Position(0), consensus.Term(0), kafka.Offset(0)
 	for _, e := range r.entries {
-		row, end = binary.AppendUvarint(row, uint64(e.Position-end)), e.End()
-		if e.next == 0 {
-			row = binary.AppendUvarint(row, uint64(e.DataBytes)<<1)
-			continue
+		length := uint64(e.DataBytes) << lengthShift
+		if e.next != 0 {
+			length |= isBatch
 		}
-		row = binary.AppendUvarint(row, uint64(e.DataBytes)<<1|1)
-		row, next = binary.AppendVarint(row, int64(e.next-next)), e.next
+		if e.term != term {
+			length |= hasNewTerm
+		}
+		row, end = appendVarints(row, uint64(e.Position-end), length), e.End()
+		if e.term != term {
+			row, term = binary.AppendUvarint(row, uint64(e.term)), e.term
+		}
+		if e.next != 0 {
+			row, next = binary.AppendVarint(row, int64(e.next-next)), e.next
+		}
 	}
 	return row
 }
@@ -86,11 +101,14 @@ func (r *run) encode() []byte {
 func decodeRun(key, row []byte) (run, error) {
 	v := varints{row: row}
 	r := run{partition: partitionOf(key), entries: make([]location, 0, min(len(row)/3, runEntriesMax))}
-	latest, end, next := v.signed(), recordlog.Position(0), kafka.Offset(0)
+	latest, end, term, next := v.signed(), recordlog.Position(0), consensus.Term(0), kafka.Offset(0)
 	for more := true; more; more = len(v.row) > 0 {
 		e := location{Place: recordlog.Place{Position: end + recordlog.Position(v.unsigned())}, timestamp: latest}
 		length := v.unsigned()
-		if e.DataBytes = int(length >> 1); length&1 == 1 {
+		if length&hasNewTerm != 0 {
+			term = consensus.Term(v.unsigned())
+		}
+		if e.DataBytes, e.term = int(length>>lengthShift), term; length&isBatch != 0 {
 			next += kafka.Offset(v.signed())
 			e.next = next
 		}

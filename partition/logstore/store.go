@@ -68,6 +68,8 @@ type Store struct {
 	isOlder     bool       // this process has proved that the folder is an older copy (NoteOlderCopy)
 	process     uint32     // random, in the marks that the folder gets from this process
 
+	onDamage atomic.Pointer[func(*partition.Damage)]
+
 	queue   queue
 	syncs   chan *group
 	flying  atomic.Int32 // groups that are written and not reported
@@ -85,7 +87,8 @@ type Store struct {
 var ErrClosed = errors.New("the store is closed")
 
 // Open opens a data folder, or makes one. It fails where another process uses the folder, where a newer version wrote
-// it, where it belongs to another node or cluster, or to Apache Kafka, and where what a start reads is damaged.
+// it, where it belongs to another node or cluster, or to Apache Kafka, where its index is damaged, and where
+// a file is missing that a start has to read.
 func Open(o Options) (*Store, error) {
 	o.FS, o.Logger = cmp.Or(o.FS, vfs.Default), cmp.Or(o.Logger, log.NewNopLogger())
 	o.CacheBytes, o.CleanEvery = cmp.Or(o.CacheBytes, 32<<20), cmp.Or(o.CleanEvery, 10*time.Second)

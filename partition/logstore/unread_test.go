@@ -11,6 +11,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"troupe/partition/consensus"
+	"troupe/partition/kafka"
+	"troupe/partition/logstore/recordlog"
 )
 
 // stored returns a disk that holds 20 batches of a partition, with an index that lies in tables.
@@ -18,6 +22,7 @@ func stored(t *testing.T) *vfs.MemFS {
 	fs := vfs.NewMem()
 	s := open(t, small(fs))
 	writeBatches(t, s, 1, 1, 20, 10_000)
+	s.SaveCheckpoint(1, make([]byte, 10_000)) // in a blob file, which a start does not read
 	if err := errors.Join(s.save(), s.index.db.Flush()); err != nil {
 		t.Fatal(err)
 	}
@@ -32,6 +37,7 @@ func stored(t *testing.T) *vfs.MemFS {
 func TestFailedReadIsTheEnd(t *testing.T) {
 	reads := map[string]func(s *Store) error{
 		"a fetch":           func(s *Store) error { _, err := s.Read(1, 0, 20, 1<<20, true, nil); return err },
+		"a load":            func(s *Store) error { _, err := s.Load(1); return err },
 		"a follower's read": func(s *Store) error { _, err := s.Entries(1, 1, 20, 1<<20); return err },
 	}
 	for name, read := range reads {
@@ -94,6 +100,17 @@ func TestDamagedDataIsNotTheEnd(t *testing.T) {
 		t.Errorf("of what lies behind it %d bytes are read, and %v", len(got), err)
 	}
 	writeBatches(t, s, 2, 1, 1, 100)
+}
+
+// damageEntry damages the frame of an entry, so many bytes after its beginning. The disk may be a copy of the store's.
+func damageEntry(t *testing.T, s *Store, fs vfs.FS, p kafka.PartitionNumber, i consensus.Index, at int64) {
+	t.Helper()
+	var position recordlog.Position
+	if err := s.view(p, func(v *view) { position = v.locate(i).Position }); err != nil {
+		t.Fatal(err)
+	}
+	f, _ := s.records.FileOf(position)
+	overwrite(t, fs, s.path(recordsDir, f.Name()), int64(position-f.Base)+at)
 }
 
 // recordFiles returns the paths of the record log's files, in the order of their positions.

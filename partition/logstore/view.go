@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"sort"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"troupe/partition"
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore/recordlog"
@@ -20,7 +22,8 @@ type view struct {
 	partition kafka.PartitionNumber
 	records   *recordlog.Log
 	rows      *pebble.Iterator
-	run       run // that was read last
+	run       run               // that was read last
+	damage    *partition.Damage // before which a read has ended
 	err       error
 }
 
@@ -43,6 +46,9 @@ func (s *Store) view(p kafka.PartitionNumber, look func(*view)) error {
 	if v.err == nil {
 		defer v.rows.Close()
 		look(v)
+	}
+	if tell := s.onDamage.Load(); tell != nil && v.damage != nil {
+		(*tell)(v.damage)
 	}
 	return s.unread(v.err)
 }
@@ -129,7 +135,8 @@ func (s *selection) add(i consensus.Index, at location) {
 	s.indexes, s.places, s.bytes = append(s.indexes, i), append(s.places, at.Place), s.bytes+at.DataBytes
 }
 
-// read returns the frames of some entries, none after an error. Their data is appended to dst.
+// read returns the frames of some entries, none after an error. Their data is appended to dst. It ends before a
+// damaged entry, which is an error only where it is the first.
 func (v *view) read(dst []byte, s *selection) ([]byte, []recordlog.Frame) {
 	var frames []recordlog.Frame
 	out, old := dst, 0
@@ -143,17 +150,22 @@ func (v *view) read(dst []byte, s *selection) ([]byte, []recordlog.Frame) {
 		return dst, nil
 	}
 	out, newer, err := v.records.Read(out, s.places[old:])
-	if err != nil {
-		v.fail(fmt.Errorf("entries %d to %d of partition %d: %w",
-			s.indexes[old], s.indexes[len(s.indexes)-1], v.partition, err))
-		return dst, nil
-	}
 	if old == 0 {
 		frames = newer
 	} else {
 		frames = append(frames, newer...)
 	}
-	for n, i := range s.indexes {
+	if errors.Is(err, ErrDamaged) {
+		i := s.indexes[len(frames)]
+		v.damage = &partition.Damage{Partition: v.partition, Index: i, Term: v.locate(i).term, Err: err}
+		if err = nil; len(frames) == 0 {
+			err = v.damage
+		}
+	}
+	if v.fail(err); v.err != nil {
+		return dst, nil
+	}
+	for n, i := range s.indexes[:len(frames)] {
 		if f := &frames[n]; !f.Kind.IsEntry() || f.Partition != v.partition || consensus.Index(f.Index) != i {
 			v.fail(v.missing(i))
 			return dst, nil

@@ -84,7 +84,7 @@ func (a *simAcks) has(store string, number kafka.PartitionNumber, i consensus.In
 	if disk == nil {
 		return false
 	}
-	entries, err := disk.Entries(number, i, i+1, 1)
+	entries, err := disk.Undamaged().Entries(number, i, i+1, 1)
 	return err == nil && len(entries) == 1 && entries[0].Term == t
 }
 

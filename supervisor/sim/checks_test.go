@@ -159,7 +159,8 @@ func (c *simChecks) disk(n *simNode) {
 			all = map[consensus.Index]consensus.Entry{}
 			c.committed[number] = all
 		}
-		entries, err := n.store.Entries(number, stored.Snapshot.Index+1, min(stored.Hard.Commit, stored.Last)+1, 1<<30)
+		last := min(stored.Hard.Commit, stored.Last)
+		entries, err := n.store.Undamaged().Entries(number, stored.Snapshot.Index+1, last+1, 1<<30)
 		if err != nil {
 			c.s.t.Fatal(err)
 		}
@@ -255,7 +256,7 @@ func (c *simChecks) alike() string {
 }
 
 func (c *simChecks) records(n *simNode, number kafka.PartitionNumber, from kafka.Offset) []byte {
-	b, err := n.store.Read(number, from, 1<<62, 1<<30, true, nil)
+	b, err := n.store.Undamaged().Read(number, from, 1<<62, 1<<30, true, nil)
 	if err != nil {
 		c.s.t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"troupe/partition/logstore"
 	"troupe/partition/logstore/logstoretest"
 	"troupe/partition/metadata"
-	"troupe/partition/record"
 )
 
 // A simStore is what the actors of one process know of their node's disk.
@@ -95,47 +93,11 @@ func (d simStore) SaveCheckpoint(p kafka.PartitionNumber, state []byte) {
 	d.Memory.SaveCheckpoint(p, state)
 }
 
-// Entries returns an error with the place where one of them is damaged.
-func (d simStore) Entries(p kafka.PartitionNumber, lo, hi consensus.Index, maxBytes int) ([]consensus.Entry, error) {
-	out, err := d.Memory.Entries(p, lo, hi, maxBytes)
-	for _, e := range out {
-		if d.n.damaged.is(p, e) {
-			return nil, d.n.damaged
-		}
-	}
-	return out, err
-}
-
-// Read does the same for record batches.
-func (d simStore) Read(
-	p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, atLeastOne bool, dst []byte,
-) ([]byte, error) {
-	out, err := d.Memory.Read(p, from, to, maxBytes, atLeastOne, dst)
-	if x := d.n.damaged; x != nil && x.number == p && x.entry.Kind == consensus.Batch {
-		for b := range record.Batches(out[len(dst):]) {
-			if b.BaseOffset() == record.Batch(x.entry.Data).BaseOffset() &&
-				b.CRC() == record.Batch(x.entry.Data).CRC() {
-				return dst, x
-			}
-		}
-	}
-	return out, err
-}
-
-// simDamage is an entry on a disk that can't be read any more.
+// simDamage is a log on a node's disk that has a damaged entry, or has lost writes.
 type simDamage struct {
 	number kafka.PartitionNumber
 	entry  consensus.Entry
 	fault  *simFault
-}
-
-func (x *simDamage) is(p kafka.PartitionNumber, e consensus.Entry) bool {
-	return x != nil && x.number == p && x.entry.Index == e.Index && x.entry.Term == e.Term
-}
-
-// Error says what is damaged.
-func (x *simDamage) Error() string {
-	return fmt.Sprintf("entry %d of partition %d is damaged", x.entry.Index, x.number)
 }
 
 // fail has a disk refuse a write, after which it takes no more, and the process ends, whether there is still trouble or
@@ -152,9 +114,9 @@ func (n *simNode) fail(f *simFault) {
 	}}
 }
 
-// damage has an entry on a node's disk become unreadable. After a while somebody replaces the disk, as the manual says.
-// Of the other replicas none must be lost meanwhile, so that nothing is damaged while a partition is not whole.
-func (s *simulation) damage(f *simFault, n *simNode, until time.Duration) {
+// damage has an entry on a node's disk become unreadable or, with lose, has the node crash and its log end before that
+// entry. Of the other replicas none must be lost meanwhile, so that nothing is damaged while a partition is not whole.
+func (s *simulation) damage(f *simFault, n *simNode, lose bool) {
 	if n.system == nil || s.mover != nil || s.isDamaged() || !s.checks.replaced() {
 		return
 	}
@@ -179,26 +141,42 @@ func (s *simulation) damage(f *simFault, n *simNode, until time.Duration) {
 	x := &simDamage{number, entries[0], f}
 	n.damaged = x
 	s.result.damaged++
-	s.st.AfterFunc(until, func() {
-		if n.damaged == x {
-			s.repair(n)
-		}
-	})
+	if lose {
+		n.crash()
+		n.store.LoseWrites(number, i-1)
+		s.st.AfterFunc(f.on(n), n.boot)
+	} else {
+		n.store.Damage(number, i)
+	}
+	s.st.AfterFunc(f.on(n), func() { s.awaitMending(n, x, 0) })
 }
 
 func (s *simulation) isDamaged() bool {
 	return slices.ContainsFunc(s.nodes, func(n *simNode) bool { return n.damaged != nil })
 }
 
-// repair replaces a damaged disk. A node that is to start again does that first.
-func (s *simulation) repair(n *simNode) {
+// awaitMending reads a damaged entry until it is mended, or its replica is made anew. Where no other replica has the
+// entry somebody replaces the disk in the end, as the manual says.
+func (s *simulation) awaitMending(n *simNode, x *simDamage, looks int) {
 	switch {
-	case n.damaged == nil:
+	case n.damaged != x:
+		return
 	case n.system == nil:
-		s.st.AfterFunc(10*time.Millisecond, func() { s.repair(n) })
-	default:
-		f := n.damaged.fault
+	case !n.store.IsDamaged(x.number) && !n.tree.Router.View().IsOutOfService(x.number, n.id):
+		n.damaged = nil
+		return
+	case looks > 100 && !slices.ContainsFunc(s.nodes, x.isOn):
 		n.crash()
-		s.loseDisk(n, f)
+		s.loseDisk(n, x.fault)
+		return
+	default:
+		_, _ = n.store.Entries(x.number, x.entry.Index, x.entry.Index+1, 1) // the store tells the replica
 	}
+	s.st.AfterFunc(100*time.Millisecond, func() { s.awaitMending(n, x, looks+1) })
+}
+
+// isOn tells whether a node can read the entry.
+func (x *simDamage) isOn(n *simNode) bool {
+	got, err := n.store.Entries(x.number, x.entry.Index, x.entry.Index+1, 1)
+	return err == nil && got[0].Term == x.entry.Term
 }

@@ -136,14 +136,17 @@ var simFaultKinds = []simFaultKind{
 		says: "the disk of node %[1]v refuses its write %[3]v, and its process is away for %[4]v",
 		does: func(_ *simulation, f *simFault, n, _ *simNode) { n.fail(f) }},
 	{often: 2, most: 1000, long: 6 * time.Second,
-		says: "an entry on the disk of node %[1]v is damaged, and the disk is replaced after %[4]v",
-		does: func(s *simulation, f *simFault, n, _ *simNode) { s.damage(f, n, f.on(n)) }},
+		says: "an entry on the disk of node %[1]v is damaged, and is read after %[4]v at the latest",
+		does: func(s *simulation, f *simFault, n, _ *simNode) { s.damage(f, n, false) }},
 	{often: 2, most: 5, long: simAway,
 		says: "the power fails, and entry %[3]v from the end of a log on the disk of node %[1]v is damaged",
 		does: func(s *simulation, f *simFault, n, _ *simNode) {
-			s.damage(f, n, f.on(n)+simAway)
+			s.damage(f, n, false)
 			s.crashAll(f)
 		}},
+	{often: 2, most: 20, long: simAway,
+		says: "node %[1]v is away for %[4]v, and damage takes the last %[3]v entries of a log on its disk",
+		does: func(s *simulation, f *simFault, n, _ *simNode) { s.damage(f, n, true) }},
 	{often: 3, alone: 1, most: 2000,
 		says: "an actor of node %[1]v panics at message %[3]v",
 		does: func(_ *simulation, f *simFault, n, _ *simNode) { n.untilPanic[false] = f.nth }},
@@ -327,9 +330,6 @@ func (s *simulation) endTrouble() {
 	}
 	s.calm = true
 	s.ease()
-	for _, n := range s.nodes {
-		s.repair(n)
-	}
 }
 
 // ease ends the faults that are there, but for nodes that are to start again.

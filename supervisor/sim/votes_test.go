@@ -48,7 +48,7 @@ func (v simVotes) sent(n, to *simNode, step *messages.Step) {
 // replaced, which are of earlier terms.
 func (c *simChecks) remembers(n *simNode, step *messages.Step) {
 	last := consensus.Index(step.Message.GetIndex())
-	entries, err := n.store.Entries(step.Partition, last+1, last+2, 1)
+	entries, err := n.store.Undamaged().Entries(step.Partition, last+1, last+2, 1)
 	if err == nil && entries[0].Term >= consensus.Term(step.Message.GetLogTerm()) {
 		c.s.errorf("replica %d of partition %d asks for votes with a log that ends at entry %d; node %d has more "+
 			"on its disk",

@@ -22,6 +22,8 @@ type Harness struct {
 	Reopen func() partition.Store
 	// FailSync makes the next sync, and so the store, fail.
 	FailSync func()
+	// Damage changes a byte of an entry that is durable.
+	Damage func(p kafka.PartitionNumber, i consensus.Index)
 }
 
 // p is the partition of most tests. Its neighbours below and above hold rows too, which must not get mixed up with its
@@ -46,6 +48,8 @@ func Conformance(t *testing.T, open func(t *testing.T) *Harness) {
 		{"the machine's rows go with their snapshot", chunks},
 		{"a dropped partition is gone, its neighbours are not", drop},
 		{"a partition that comes again after a drop keeps its log", dropAndAgain},
+		{"a damaged entry costs nothing else, and a copy takes its place", mend},
+		{"only the same entry takes the place of a damaged one", mendWithAnother},
 		{"after a failed sync the store is dead", death},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, open(t)) })

@@ -11,7 +11,7 @@ import (
 func TestMemoryConforms(t *testing.T) {
 	Conformance(t, func(*testing.T) *Harness {
 		m := inline{NewMemory(func(func()) {})}
-		return &Harness{Store: m, FailSync: func() { m.FailAfter = 1 }}
+		return &Harness{Store: m, FailSync: func() { m.FailAfter = 1 }, Damage: m.Damage}
 	})
 }
 

@@ -26,12 +26,17 @@
 // Marks tell a torn tail from damage. A mark is a frame that says how far the log was synced when it was written. A bad
 // frame is damage where a later mark says that it was synced. Damage in the very last writes looks like a torn tail.
 //
+// Rosters tell whom damage has hurt. A roster is a frame that names the partitions of the writes before it, and where
+// each begins. One is written every 16 KiB, and each write stands in two. So Scan knows whose write it can't read, and
+// where the next one is. It does not know that at a file's end, nor where damage is so long that it takes two rosters.
+//
 // # Non-obvious
 //
 //   - A frame's checksum is seeded with its file's seed and its position. So the old frames of a reused file are not
 //     valid, and a client can't hide a valid frame in a record.
-//   - Of a record batch that checksum covers only the first 21 bytes. They hold the batch's own checksum, which covers
-//     the rest and was verified when the batch arrived. So records are not passed over a second time on their way in.
+//   - Of a record batch that checksum covers only the header. That holds the batch's own checksum, which covers
+//     the records and was verified when the batch arrived. So records are not passed over a second time on their way
+//     in.
 //   - On Linux files are written with O_DIRECT where the file system allows it: filling the page cache costs more CPU
 //     than all else on the way of a record. Without O_DIRECT the same whole blocks go through the page cache.
 //     So does a file that a reader is about to want (Log.NoteReader). A file is written in one way from start to end.

@@ -38,6 +38,8 @@ const (
 	Drop      // everything of the partition is void
 	Identity  // Data: whose the folder is
 	Moved     // Data: where entries lie that were copied. Index is the last of them, and Commit its former position.
+
+	roster // Data: whose the writes are that begin from the position in Index on (roster.go)
 )
 
 // IsEntry tells whether a frame of this kind is an entry of a partition's log.
@@ -60,8 +62,6 @@ type Frame struct {
 const (
 	headerBytes = 40
 	alignment   = 8
-	// batchHeadBytes is the part of a record batch that its own checksum does not cover, with that checksum.
-	batchHeadBytes = 21
 )
 
 // ErrDamaged is the cause of errors about bytes that are not what was written, on a disk that works.
@@ -111,7 +111,7 @@ func (f *Frame) encode(header *[headerBytes]byte, seed uint32, isLast bool) {
 func (f *Frame) checksum(header []byte, seed uint32) uint32 {
 	covered := f.Data
 	if f.RecordBatch() != nil {
-		covered = covered[:batchHeadBytes]
+		covered = covered[:record.HeaderSize]
 	}
 	sum := crc32.Update(seed^uint32(f.Position), castagnoli, header[4:headerBytes])
 	return crc32.Update(sum, castagnoli, covered)
@@ -123,7 +123,8 @@ func dataBytes(header []byte) int { return int(binary.LittleEndian.Uint32(header
 // isLast tells whether a header is that of a write's last frame.
 func isLast(header []byte) bool { return header[13] == 1 }
 
-// decode returns the frame that b begins with, whose data is a part of b. ok is false where a checksum does not fit.
+// decode returns the frame that b begins with, whose data is a part of b. ok is false where the frame's checksum does
+// not fit. The records of a batch are not looked at.
 func decode(b []byte, at Position, seed uint32) (f Frame, ok bool) {
 	n := dataBytes(b)
 	if n < 0 || n > len(b)-headerBytes || b[12] == 0 {
@@ -134,9 +135,11 @@ func decode(b []byte, at Position, seed uint32) (f Frame, ok bool) {
 		Index: binary.LittleEndian.Uint64(b[16:]), Term: binary.LittleEndian.Uint64(b[24:]),
 		Commit: binary.LittleEndian.Uint64(b[32:]), Data: b[headerBytes : headerBytes+n : headerBytes+n], Position: at,
 	}
-	if f.checksum(b, seed) != binary.LittleEndian.Uint32(b) {
-		return f, false
-	}
+	return f, f.checksum(b, seed) == binary.LittleEndian.Uint32(b)
+}
+
+// HasDamagedRecords tells whether the frame is a record batch whose own checksum does not fit.
+func (f *Frame) HasDamagedRecords() bool {
 	batch := f.RecordBatch()
-	return f, batch == nil || batch.CRC() == batch.ComputeCRC()
+	return batch != nil && batch.CRC() != batch.ComputeCRC()
 }

@@ -28,6 +28,7 @@ func (s *stretch) bytes() int { return int(s.end() - s.places[0].Position) }
 
 // Read returns the frames at some places, which were flushed. Their data is appended to dst, one after the other, and
 // is a part of the returned slice. A frame that is not what was written is an error with ErrDamaged and its place.
+// The frames before it are returned with the error.
 func (l *Log) Read(dst []byte, places []Place) ([]byte, []Frame, error) {
 	stretches, room := l.stretches(places)
 	dst, frames := slices.Grow(dst, room), make([]Frame, 0, len(places))
@@ -36,19 +37,19 @@ func (l *Log) Read(dst []byte, places []Place) ([]byte, []Frame, error) {
 	for i, s := range stretches {
 		if r.open == nil || r.file.Base != s.file.Base {
 			if err := r.use(s.file, s.places[0].Position); err != nil {
-				return nil, nil, err
+				return dst, frames, err
 			}
 			r.readAhead(stretches[i:])
 		}
 		// The frames are read behind dst with their headers, and their data then moves down to its end.
 		raw, first := dst[len(dst):len(dst)+s.bytes()], s.places[0].Position
 		if err := r.read(raw, first); err != nil {
-			return nil, nil, err
+			return dst, frames, err
 		}
 		for _, p := range s.places {
 			f, ok := decode(raw[p.Position-first:p.End()-first], p.Position, s.file.seed)
-			if !ok || len(f.Data) != p.DataBytes {
-				return nil, nil, l.damaged(s.file, p.Position, "a checksum does not fit")
+			if !ok || len(f.Data) != p.DataBytes || f.HasDamagedRecords() {
+				return dst, frames, l.damaged(s.file, p.Position, "a checksum does not fit")
 			}
 			dst = append(dst, f.Data...)
 			f.Data = slices.Clip(dst[len(dst)-p.DataBytes:])

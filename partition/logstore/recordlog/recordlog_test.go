@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"troupe/partition/kafka"
 	"troupe/partition/record"
 )
 
@@ -31,7 +33,7 @@ func open(t *testing.T, fs vfs.FS, dir string) *Log {
 	return l
 }
 
-// scan returns the indexes of all frames, each write's in a list.
+// scan returns the indexes of all frames, each write's in a list. A lost write is an error.
 func scan(l *Log) (writes [][]uint64, end Position, err error) {
 	end, err = l.Scan(0, func(write []Frame) error {
 		var indexes []uint64
@@ -43,7 +45,7 @@ func scan(l *Log) (writes [][]uint64, end Position, err error) {
 		}
 		writes = append(writes, indexes)
 		return nil
-	})
+	}, func(loss Loss) error { return loss.Err })
 	return writes, end, err
 }
 
@@ -135,8 +137,7 @@ func TestTornTail(t *testing.T) {
 	}
 }
 
-// A changed byte is found wherever it lies: in the header, in the part of a batch that its own checksum leaves out,
-// or in its records.
+// A changed byte is found wherever it lies. A batch of which only the records are damaged keeps its place in the log.
 func TestDamage(t *testing.T) {
 	var b record.Builder
 	b.Add(record.Record{Value: []byte("one espresso")})
@@ -153,10 +154,59 @@ func TestDamage(t *testing.T) {
 			if _, _, err := l.Read(nil, []Place{f.Place()}); !errors.Is(err, ErrDamaged) {
 				t.Errorf("byte %d is read with %v", at, err)
 			}
-			_, _, err := scan(open(t, fs, ""))
-			if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "byte 0") {
+			writes := 0
+			_, err := open(t, fs, "").Scan(0, func([]Frame) error { writes++; return nil },
+				func(loss Loss) error { return loss.Err })
+			if at >= headerBytes+record.HeaderSize {
+				if err != nil || writes != 2 {
+					t.Errorf("byte %d is scanned with %d writes and %v", at, writes, err)
+				}
+			} else if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "byte 0") {
 				t.Errorf("byte %d is scanned with %v", at, err)
 			}
+		}
+	}
+}
+
+// Wherever a block is damaged, every write is found again or is said to be lost, with its partition. Only at the end of
+// the log is that not known.
+func TestRostersNameWhatIsLost(t *testing.T) {
+	const writes, fileBytes = 300, 1 << 20
+	r, disk := rand.New(rand.NewPCG(1, 0)), vfs.NewCrashableMem()
+	l, err := Open(Options{FS: disk, FileBytes: fileBytes})
+	check(t, err)
+	w, _ := resume(t, l)
+	var all []listing
+	for i := range uint64(writes) {
+		frames := []Frame{frame(i, r.IntN(300)), frame(i, []int{0, 100, 100, 100, 100, 100, 9000}[r.IntN(7)])}
+		frames[0].Partition = kafka.PartitionNumber(r.IntN(1000))
+		frames[1].Partition = frames[0].Partition
+		if check(t, w.Append(frames)); i%3 == 2 {
+			check(t, w.Commit())
+		}
+		all = append(all, listing{frames[0].Position, frames[0].Partition})
+	}
+	for at := all[0].position; at < all[writes-4].position-blockBytes; at += blockBytes {
+		l, err := Open(Options{FS: disk.CrashClone(vfs.CrashCloneCfg{}), FileBytes: fileBytes})
+		check(t, err)
+		overwrite(t, l, at, bytes.Repeat([]byte{0xa5}, blockBytes))
+		var found []listing
+		lost, isAnonymous := 0, false
+		_, err = l.Scan(0, func(write []Frame) error {
+			if len(write) != 2 {
+				t.Errorf("a write has %d frames", len(write))
+			}
+			found = append(found, listing{write[0].Position, write[0].Partition})
+			return nil
+		}, func(loss Loss) error {
+			lost, isAnonymous = lost+1, loss.IsAnonymous
+			found = append(found, listing{loss.Position, loss.Partition})
+			return nil
+		})
+		isLate := at+2*rosterEveryBytes > w.End()
+		if check(t, err); lost == 0 || isAnonymous && !isLate || !isAnonymous && !slices.Equal(found, all) {
+			t.Errorf("damage at %d of %d: %d writes are found, %d of them lost; anonymous: %v",
+				at, w.End(), len(found), lost, isAnonymous)
 		}
 	}
 }
@@ -199,7 +249,7 @@ func TestReuse(t *testing.T) {
 	commit(t, w, frame(3, blockBytes-headerBytes))
 	l = open(t, fs, "")
 	newest, frames := l.Files(0)[1], 0
-	end, err := l.Scan(newest.Base, func([]Frame) error { frames++; return nil })
+	end, err := l.Scan(newest.Base, func([]Frame) error { frames++; return nil }, nil)
 	if err != nil || frames != 1 || end != newest.Base+blockBytes || newest.Bytes <= blockBytes {
 		t.Errorf("%d frames in %+v, up to %d: %v", frames, newest, end, err)
 	}

@@ -1,19 +1,32 @@
 package recordlog
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"troupe/partition/kafka"
 )
 
 // scanBytes is how much of a file Scan reads at once.
 const scanBytes = 1 << 20
 
-// Scan hands out the writes of generation 0 from a position on, in their order, and returns where the log ends. From
-// is 0 or the end of a write. The frames live until apply returns. A torn tail is left out; whatever else is missing or
-// not what was written is an error with ErrDamaged. Everything that is handed out is durable by then.
-func (l *Log) Scan(from Position, apply func(write []Frame) error) (end Position, err error) {
+// A Loss is a write that was synced, and of which a frame can't be read any more.
+type Loss struct {
+	Position  Position // where the write begins
+	Partition kafka.PartitionNumber
+	// IsAnonymous says that no roster tells whose it was. Then the rest of its file is lost with it.
+	IsAnonymous bool
+	Err         error // names the place, with ErrDamaged
+}
+
+// Scan hands the writes of generation 0 from a position on to apply, and those that are lost to lose, in their order.
+// It returns where the log ends. From is 0 or the end of a write. The frames live until apply returns. A torn tail is
+// left out. A batch of which only the records are damaged is handed out: that is an error for whoever reads it.
+// Everything that is handed out is durable by then.
+func (l *Log) Scan(from Position, apply func(write []Frame) error, lose func(Loss) error) (end Position, err error) {
 	files := l.Files(0)
 	for len(files) > 1 && files[1].Base <= from {
 		files = files[1:]
@@ -32,11 +45,11 @@ func (l *Log) Scan(from Position, apply func(write []Frame) error) (end Position
 		return 0, err
 	}
 	for i, f := range files {
-		s := scanner{log: l, file: f, at: max(from, f.Base)}
+		s := scanner{log: l, file: f, at: max(from, f.Base), apply: apply, lose: lose}
 		if i+1 < len(files) {
 			s.end = files[i+1].Base - alignment
 		}
-		if end, err = s.scan(apply); err != nil {
+		if end, err = s.scan(); err != nil {
 			return 0, err
 		}
 	}
@@ -71,13 +84,16 @@ type scanner struct {
 	at   Position // of the next frame
 	end  Position // where the file is known to end; 0 for the newest one
 	open vfs.File
+	// As in Scan.
+	apply func([]Frame) error
+	lose  func(Loss) error
 	// window has the bytes of the file from windowAt on, which is a multiple of blockBytes.
 	window   []byte
 	windowAt int64
 }
 
 // scan hands out whole writes, and returns the position after the last one.
-func (s *scanner) scan(apply func([]Frame) error) (whole Position, err error) {
+func (s *scanner) scan() (whole Position, err error) {
 	if s.open, err = s.log.o.FS.Open(s.log.path(s.file.Name())); err != nil {
 		return 0, err
 	}
@@ -86,22 +102,29 @@ func (s *scanner) scan(apply func([]Frame) error) (whole Position, err error) {
 	var write []Frame
 	for whole = s.at; whole != s.end; {
 		f, last, err := s.next()
-		switch {
-		case err != nil:
+		if err != nil {
 			return 0, err
-		case f.Kind == 0 && s.end == 0:
-			return whole, s.checkTorn()
-		case f.Kind == 0:
-			return 0, s.log.damaged(s.file, s.at, "no valid frame lies here, before the next file begins")
-		case f.Kind != mark:
-			f.Data = slices.Clone(f.Data) // the window moves on
+		}
+		if f.Kind == 0 || f.HasDamagedRecords() {
+			if isSynced, err := s.wasSynced(); !isSynced {
+				return whole, err
+			}
+		}
+		if f.Kind == 0 {
+			if whole, err = s.skip(whole); err != nil || whole == s.fileEnd() {
+				return whole, err
+			}
+			s.at, write = whole, nil
+			continue
+		}
+		if f.Kind != mark && f.Kind != roster {
 			write = append(write, f)
 		}
 		if s.at = f.Place().End(); !last {
 			continue
 		}
 		if whole = s.at; len(write) > 0 {
-			if err := apply(write); err != nil {
+			if err := s.apply(write); err != nil {
 				return 0, err
 			}
 		}
@@ -120,25 +143,72 @@ func (s *scanner) next() (f Frame, last bool, err error) {
 		return Frame{}, false, err
 	}
 	if f, ok := decode(b, s.at, s.file.seed); ok {
+		f.Data = slices.Clone(f.Data) // the window moves on
 		return f, isLast(b), nil
 	}
 	return Frame{}, false, nil
 }
 
-// checkTorn looks behind a bad frame for a mark which says that the frame had been synced.
-func (s *scanner) checkTorn() error {
-	for at := s.at + alignment; ; {
+// wasSynced tells whether the frame at the scanner's position had been synced: a later file or a mark says so. A bad
+// frame is damage then, and otherwise the beginning of a torn tail.
+func (s *scanner) wasSynced() (bool, error) {
+	if s.end != 0 {
+		return true, nil
+	}
+	f, err := s.find(mark, 0, func(f *Frame) bool { return Position(f.Index) > s.at })
+	return f.Kind != 0, err
+}
+
+// skip reports the write that has a bad frame at the scanner's position, and returns where the next one begins. No
+// write is lost where the frame was a mark or a roster.
+func (s *scanner) skip(write Position) (next Position, err error) {
+	loss := Loss{Position: write, Err: s.log.damaged(s.file, s.at, "no valid frame lies here, though one was synced")}
+	f, err := s.find(roster, rosterBytesMax, func(*Frame) bool { return true })
+	if err != nil {
+		return 0, err
+	}
+	if loss.IsAnonymous = f.Kind == 0 || Position(f.Index) > write; loss.IsAnonymous {
+		return s.fileEnd(), s.lose(loss)
+	}
+	for _, w := range readRoster(&f) {
+		if w.position > write {
+			return w.position, err
+		}
+		if w.position == write {
+			loss.Partition = w.partition
+			err = s.lose(loss)
+		}
+	}
+	return f.Position, err
+}
+
+// fileEnd is a position at or after the end of the file's last frame, and before the next file.
+func (s *scanner) fileEnd() Position {
+	return cmp.Or(s.end, s.file.Base+Position(s.file.Bytes/blockBytes*blockBytes))
+}
+
+// find returns the first wanted frame of a kind after the scanner's position, and the zero Frame where there is none.
+// It tries every position, since the frames before may be bad. The bound on the data's length bounds what each try
+// costs: a client's records may look like headers. The frame's data lives until the next peek.
+func (s *scanner) find(kind Kind, dataBytesMax int, isWanted func(*Frame) bool) (Frame, error) {
+	for at := s.at + alignment; ; at += alignment {
 		b, err := s.peek(at, headerBytes)
 		if b == nil {
-			return err
+			return Frame{}, err
 		}
-		for ; len(b) >= headerBytes; b, at = b[alignment:], at+alignment {
-			if Kind(b[12]) != mark || dataBytes(b) != 0 {
-				continue
-			}
-			if f, ok := decode(b, at, s.file.seed); ok && Position(f.Index) > s.at {
-				return s.log.damaged(s.file, s.at, "no valid frame lies here, though the file was synced beyond it")
-			}
+		for len(b) >= headerBytes+alignment && Kind(b[12]) != kind {
+			b, at = b[alignment:], at+alignment
+		}
+		if n := dataBytes(b); Kind(b[12]) != kind || n < 0 || n > dataBytesMax {
+			continue
+		} else if b, err = s.peek(at, headerBytes+int64(n)); err != nil {
+			return Frame{}, err
+		}
+		if b == nil {
+			continue
+		}
+		if f, ok := decode(b, at, s.file.seed); ok && isWanted(&f) {
+			return f, nil
 		}
 	}
 }

@@ -26,6 +26,7 @@ type Writer struct {
 	limit  int64    // how many bytes the file is to take
 	end    Position // after the last frame
 	marked Position // what the last mark says
+	roster rosterKeeper
 	// buffer[:filled] are the bytes of the file from start on. Invariant: start is a multiple of blockBytes, and
 	// file.Base + start + filled == end.
 	buffer []byte
@@ -63,9 +64,10 @@ func alignedBuffer(n int) []byte {
 	return b[skip : skip+n : skip+n]
 }
 
-// Append adds one write, and sets the positions of its frames. It keeps none of their data.
+// Append adds one write, whose frames all name one partition, and sets their positions. It keeps none of their data.
 func (w *Writer) Append(frames []Frame) error {
-	bytes := int64(headerBytes) // for a mark
+	due, isDue := w.roster.due(w.end)
+	bytes := headerBytes + due.Place().Bytes() // for a mark and a roster
 	for i := range frames {
 		bytes += frames[i].Place().Bytes()
 	}
@@ -73,10 +75,18 @@ func (w *Writer) Append(frames []Frame) error {
 		if err := w.roll(); err != nil {
 			return err
 		}
+		isDue = false
 	}
 	if err := w.mark(); err != nil {
 		return err
 	}
+	if isDue {
+		w.roster.written(w.end)
+		if err := w.put(&due, true); err != nil {
+			return err
+		}
+	}
+	w.roster.add(w.end, frames[0].Partition)
 	for i := range frames {
 		if err := w.put(&frames[i], i == len(frames)-1); err != nil {
 			return err
@@ -187,6 +197,7 @@ func (w *Writer) roll() error {
 	defer w.syncing.Unlock()
 	w.file, w.open, w.limit = file, open, limit
 	w.end, w.start, w.filled = file.Base, 0, 0
+	w.roster = rosterKeeper{from: file.Base, last: file.Base}
 	return nil
 }
 

@@ -1,0 +1,217 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/partition/logstore/recordlog"
+)
+
+// writeMarked writes records like testCluster.write, each in a batch of about 1 KB by which damage finds it.
+func (c *testCluster) writeMarked(ctx context.Context, from, to int, topics ...string) {
+	c.t.Helper()
+	client := c.client(kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0))
+	for i := from; i < to; i++ {
+		for _, topic := range topics {
+			r := &kgo.Record{Topic: topic, Key: markOf(topic, i), Value: fmt.Append(nil, i)}
+			if err := client.ProduceSync(ctx, r).FirstErr(); err != nil {
+				c.t.Fatal(err)
+			}
+		}
+	}
+}
+
+func markOf(topic string, record int) []byte { return fmt.Appendf(nil, "%1000s %d.", topic, record) }
+
+// Where a frame is damaged, in bytes from its beginning.
+const inHeader, inRecords = 16, 500
+
+// damage changes a byte in the frame of a record, in the folder of a node that does not run.
+func (c *testCluster) damage(node int, topic string, record int, at int64) {
+	c.t.Helper()
+	dir := filepath.Join(c.dir, fmt.Sprint(node), "records")
+	log, err := recordlog.Open(recordlog.Options{FS: vfs.Default, Dir: dir})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	var position recordlog.Position
+	_, err = log.Scan(0, func(write []recordlog.Frame) error {
+		for _, f := range write {
+			if bytes.Contains(f.Data, markOf(topic, record)) {
+				position = f.Position
+			}
+		}
+		return nil
+	}, func(recordlog.Loss) error { return nil })
+	if err != nil || position == 0 {
+		c.t.Fatalf("node %d does not have record %d of %s: %v", node, record, topic, err)
+	}
+	file, _ := log.FileOf(position)
+	f, err := os.OpenFile(filepath.Join(dir, file.Name()), os.O_RDWR, 0)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if _, err := f.WriteAt([]byte{0xa5}, int64(position-file.Base)+at); errors.Join(err, f.Close()) != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// awaitEverywhere waits until all nodes have synced what was acknowledged, and a little more behind it.
+func (c *testCluster) awaitEverywhere(ctx context.Context, topic string, record int) {
+	c.t.Helper()
+	for node := range c.servers {
+		c.until(ctx, "a node lacks a record", func() bool {
+			files, _ := filepath.Glob(filepath.Join(c.dir, fmt.Sprint(node+1), "records", "00*.log")) // no copies
+			newest, _ := os.ReadFile(files[len(files)-1])
+			return bytes.Contains(newest, markOf(topic, record))
+		})
+	}
+}
+
+// Each of three nodes has another record damaged, so that none has the whole log. Nothing is lost: they mend each
+// other's, at their starts after a crash, and when a consumer comes to them after an orderly end.
+func TestDamagedRecordsAreMended(t *testing.T) {
+	ctx, c := threeWithOrders(t, 1)
+	for round, end := range []func(*process){(*process).kill, func(p *process) { p.stop() }} {
+		first := 40 * round
+		c.writeMarked(ctx, first, first+40, "orders")
+		c.awaitEverywhere(ctx, "orders", first+39)
+		for node, server := range c.servers {
+			end(server)
+			c.damage(node+1, "orders", first+10*node+5, inRecords)
+		}
+		c.start(1, 2, 3)
+		c.read(ctx, "orders", 0, first+40)
+		c.awaitInSync(ctx, "orders", 3)
+		c.until(ctx, "nobody says that an entry is mended", func() bool {
+			return strings.Contains(fmt.Sprint(c.servers[0].log, c.servers[1].log, c.servers[2].log), "is mended with")
+		})
+	}
+}
+
+// A node loses a write to damage while it is down. The replica whose write it was is made anew, and no other. Where
+// nothing says whose it was, the whole node begins anew.
+func TestLostWriteCostsItsReplica(t *testing.T) {
+	ctx, c := threeWithOrders(t, 1)
+	c.create(ctx, "payments", 1, nil)
+	c.awaitInSync(ctx, "payments", 3)
+	for round, damaged := range []int{10, 77} {
+		written := 40 * (round + 1)
+		c.writeMarked(ctx, written-40, written, "orders", "payments")
+		c.awaitEverywhere(ctx, "payments", written-1)
+		c.servers[2].kill()
+		c.damage(3, "orders", damaged, inHeader)
+		c.awaitInSync(ctx, "orders", 2)
+		c.start(3)
+		c.awaitInSync(ctx, "orders", 3)
+		c.awaitInSync(ctx, "payments", 3)
+		said := fmt.Sprint(c.servers[2].log)
+		isAnonymous := strings.Contains(said, "of any partition")
+		if strings.Contains(said, "begins anew") != isAnonymous ||
+			strings.Contains(said, `recover`+"`"+`" partition=payments-0`) != isAnonymous || round == 0 && isAnonymous {
+			t.Fatalf("damage in record %d", damaged)
+		}
+	}
+	c.awaitVoters(ctx, 1, 2, 3)
+	c.servers[0].kill()
+	c.writeMarked(ctx, 80, 81, "orders", "payments")
+	c.read(ctx, "orders", 0, 81)
+	c.read(ctx, "payments", 0, 81)
+}
+
+// oneNode starts a node without others, with two topics that have 40 records each.
+func oneNode(t *testing.T) (context.Context, *testCluster, []string) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	t.Cleanup(cancel)
+	c := newCluster(t, 1)
+	args := []string{"--data", filepath.Join(c.dir, "1"), "--listen", c.kafka[0], "--admin", c.admin[0]}
+	c.servers[0] = launch(t, args...)
+	c.createOn(ctx, "orders", []int32{1})
+	c.createOn(ctx, "payments", []int32{1})
+	c.writeMarked(ctx, 0, 40, "orders", "payments")
+	return ctx, c, args
+}
+
+// The only replica says CORRUPT_MESSAGE of a damaged record, and serves those before and after it.
+func TestDamagedRecordOfTheOnlyReplica(t *testing.T) {
+	ctx, c, args := oneNode(t)
+	c.servers[0].stop()
+	c.damage(1, "orders", 10, inHeader)
+	c.servers[0] = launch(t, args...)
+	client := c.client()
+	id, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for offset, want := range map[int64]error{9: nil, 10: kerr.CorruptMessage, 11: nil} {
+		q, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+		p.FetchOffset, p.PartitionMaxBytes = offset, 1<<20
+		for _, topic := range id.Topics {
+			if *topic.Topic == "orders" {
+				q.Topics = []kmsg.FetchRequestTopic{
+					{Topic: "orders", TopicID: topic.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}},
+				}
+			}
+		}
+		a, err := q.RequestWith(ctx, client.SeedBrokers()[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := a.Topics[0].Partitions[0]
+		if err := kerr.ErrorForCode(got.ErrorCode); !errors.Is(err, want) ||
+			want == nil && !bytes.Contains(got.RecordBatches, markOf("orders", int(offset))) {
+			t.Errorf("offset %d: %d bytes, and %v", offset, len(got.RecordBatches), err)
+		}
+	}
+}
+
+// The only replica that can't be loaded whole waits for an operator, who is told what is kept. Other partitions are
+// served meanwhile, unless nothing says whose write is lost.
+func TestOnlyReplicaIsIncomplete(t *testing.T) {
+	for name, damage := range map[string]struct {
+		record int
+		at     int64
+		lost   []string
+	}{
+		"a damaged entry":         {10, inRecords, []string{"orders-0"}},
+		"a lost write":            {10, inHeader, []string{"orders-0"}},
+		"a lost write of anybody": {39, inHeader, []string{"__cluster_metadata-0", "orders-0", "payments-0"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, c, args := oneNode(t)
+			c.servers[0].kill()
+			c.damage(1, "orders", damage.record, damage.at)
+			if len(damage.lost) == 1 {
+				c.servers[0] = launch(t, args...)
+				c.read(ctx, "payments", 0, 40)
+				c.servers[0].kill()
+			}
+			c.servers[0] = begin(t, args...)
+			want := fmt.Sprintf("kept: records from offset 0 up to %d", damage.record-1)
+			if said := c.awaitLost(ctx, 1, damage.lost...); !strings.Contains(said, want) ||
+				!strings.Contains(said, "damaged data") {
+				t.Errorf("the operator is told: %s", said)
+			}
+			c.until(ctx, "it is not recovered", func() bool {
+				code, _, _ := c.recover(1, "--all", "--accept-data-loss")
+				return code == exitOK
+			})
+			c.writeMarked(ctx, damage.record, 50, "orders")
+			c.servers[0].kill()
+			c.servers[0] = launch(t, args...)
+			c.read(ctx, "orders", 0, 50)
+		})
+	}
+}
