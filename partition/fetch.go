@@ -35,6 +35,8 @@ type Fetched struct {
 	// where Cold says what to read from the store.
 	Batches []record.Batch
 	Cold    *ColdRead
+	// Buffer, where not nil, is memory that holds Batches and that nobody else refers to. It does not leave the node.
+	Buffer []byte
 	// DivergingEpoch and DivergingEnd are set where the reader's last epoch ended earlier here; otherwise
 	// DivergingEpoch is NoEpoch.
 	DivergingEpoch kafka.LeaderEpoch

@@ -252,7 +252,7 @@ func (f *fetching) read(p *fetchPart, cold partition.ColdRead, limit int, first 
 		case got.Cold != nil: // the replica has what its store does not show
 			p.err = kerr.KafkaStorageError
 		case first || got.Bytes() <= limit: // the store gives one batch, however large
-			p.batches = got.Batches
+			p.batches, f.r.Buffers = got.Batches, append(f.r.Buffers, got.Buffer)
 		}
 	})
 }

@@ -28,6 +28,8 @@ type Request struct {
 	Held   int // credits that it holds until it is answered or waits; they are its connection's business
 	Waits  int // likewise, those that it holds while it waits for other clients
 	Body   kmsg.Request
+	// Buffers hold parts of its response. The connection gives them back once that is written (actors.GiveBuffer).
+	Buffers [][]byte
 
 	// Done, which the session sets, is called once, when the request is over. The response is the pieces of a frame
 	// without its length, to be written one behind the other; nil where the client expects none. A reason, where not

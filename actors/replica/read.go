@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"runtime/debug"
+	"slices"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/go-kit/log/level"
@@ -39,11 +40,15 @@ func (r *Reader) Read(replica *actor.PID, m *messages.ReadCold) {
 			r.Answers.Await(m.MaxBytes, nil)
 			defer r.Answers.Give(m.MaxBytes) // the session takes what the answer really has
 		}
-		b, err := r.Store.Read(m.Partition, m.From, m.To, m.MaxBytes, true, nil)
+		b, err := r.Store.Read(m.Partition, m.From, m.To, m.MaxBytes, true, actors.TakeBuffer(m.MaxBytes))
 		if err != nil {
 			return nil, err
 		}
-		f := &partition.Fetched{DivergingEpoch: kafka.NoEpoch, DivergingEnd: kafka.NoOffset}
+		if large := b; len(b) < cap(b)/4 { // an answer's credits count its bytes, and not the room behind them
+			b = slices.Clone(b)
+			actors.GiveBuffer(large)
+		}
+		f := &partition.Fetched{Buffer: b, DivergingEpoch: kafka.NoEpoch, DivergingEnd: kafka.NoOffset}
 		for batch, err := range record.Batches(b) {
 			if err != nil {
 				return nil, err

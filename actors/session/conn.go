@@ -63,9 +63,10 @@ type conn struct {
 }
 
 type answer struct {
-	pieces [][]byte
-	bytes  int
-	cost   int // of the request
+	pieces  [][]byte
+	bytes   int
+	cost    int      // of the request
+	buffers [][]byte // likewise
 }
 
 func newConn(l *Listener, socket net.Conn) *conn {
@@ -111,7 +112,7 @@ func (c *conn) answered(r *api.Request, n int) {
 func (c *conn) Send(r *api.Request, pieces [][]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.out = append(c.out, answer{pieces, bytesOf(pieces), r.Cost()})
+	c.out = append(c.out, answer{pieces, bytesOf(pieces), r.Cost(), r.Buffers})
 	c.changed.Broadcast()
 }
 

@@ -7,6 +7,8 @@ import (
 	"net"
 	"os"
 	"time"
+
+	"troupe/actors"
 )
 
 // write is the writer's goroutine. When it ends, so does the connection.
@@ -28,6 +30,9 @@ func (c *conn) take(written []answer) []answer {
 	given := 0
 	for _, a := range written {
 		given += a.bytes
+		for _, b := range a.buffers {
+			actors.GiveBuffer(b)
+		}
 	}
 	c.l.answers().Give(given) // at once: all connections share these credits
 	c.mu.Lock()
