@@ -148,7 +148,8 @@ func (r *replica) awaitRenewal() {
 		m != nil && (!m.isDenied || m.isCopied) {
 		return
 	}
-	r.mending = nil                                      // a replica that was mended now would take part under a raft id that is about to go
+	// A replica that was mended now would take part under a raft id that is about to go.
+	r.mending = nil
 	if r.o.Partition.Number == kafka.MetadataPartition { // its raft id is that of the folder
 		r.send(r.parent, &messages.Forgotten{Err: errors.New("damage has cut the metadata's log short")})
 		return

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -159,10 +160,53 @@ func (s *Store) write(g *group, hards framer) (err error) {
 	}
 	g.end, err = s.writer.Flush()
 	s.room.wrote(bytes)
+	s.noteSmall(bytes)
 	if s.o.OnGroup != nil {
 		s.o.OnGroup(len(g.requests), bytes)
 	}
 	return err
+}
+
+// A small group waits longer for the file system's journal than for its own bytes. So while the log gets small groups,
+// its next file is filled with zeros: three times as fast as they come, since files double in size, but at most with
+// 15 MB/s. Large groups would only have their bytes written twice.
+const (
+	smallGroupBytes = 64 << 10
+	fillAfterBytes  = 128 << 10
+	fillBytes       = 3 * fillAfterBytes
+	fillPause       = 25 * time.Millisecond
+)
+
+// noteSmall is told of each group that is written.
+func (s *Store) noteSmall(bytes int) {
+	if bytes >= smallGroupBytes {
+		return
+	}
+	if s.unfilled += bytes; s.unfilled >= fillAfterBytes {
+		s.unfilled = 0
+		wake(s.fillDue)
+	}
+}
+
+// fillWhenDue fills the next file beside the writes, until the store is closed.
+func (s *Store) fillWhenDue(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.fillDue:
+			_ = s.records.FillSpare(fillBytes) // a disk that fails is found out by the log's own writes
+			pause(ctx, fillPause)
+		}
+	}
+}
+
+// pause sleeps, unless a context ends.
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
 }
 
 func (s *Store) awaitSyncs() {

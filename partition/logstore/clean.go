@@ -33,10 +33,14 @@ type cleaner struct {
 	store   *Store
 	fetched fetchCounts
 
-	mu             sync.Mutex // held during a round
-	copiers        map[int]*recordlog.Writer
-	moves          []recordlog.Frame // of runs that are copied, and not yet moved in the index
-	buffer         []byte
+	mu      sync.Mutex // held during a round
+	copiers map[int]*recordlog.Writer
+	moves   []recordlog.Frame // of runs that are copied, and not yet moved in the index
+	buffer  []byte
+	// See pace: how much the present step has copied, since when, and where the log ended at the last rest.
+	unpaced        int64
+	stepBegan      time.Time
+	stepApplied    recordlog.Position
 	dump           dump
 	isIndexDamaged bool                        // so that no dump can be made of it
 	damaged        map[recordlog.Position]bool // files that can't be emptied

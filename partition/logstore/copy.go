@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
@@ -30,21 +31,41 @@ func (c *cleaner) empty(ctx context.Context, files ...usage) error {
 		for _, r := range runs {
 			all = append(all, entries{r.partition, r.first, r.last(), &files[i].File})
 		}
-		if recordlog.IsDense(f.live, f.Bytes) {
-			c.store.records.ReadAhead(f.File)
-		}
 	}
 	slices.SortFunc(all, func(a, b entries) int {
 		return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.first, b.first))
 	})
+	c.stepBegan = time.Now()
 	generation := min(files[0].Base.Generation()+1, generations-1)
 	for _, e := range all {
 		err := c.passOver(*e.file, c.copy(e.partition, e.first, e.last, generation))
-		if err = cmp.Or(err, ctx.Err()); err != nil {
+		if err = cmp.Or(err, c.pace(ctx), ctx.Err()); err != nil {
 			return err
 		}
 	}
 	return c.commitMoves()
+}
+
+// paceBytes is how much the cleaner copies before it lets others have the disk.
+const paceBytes = 256 << 10
+
+// pace writes out what was copied, in steps so small that no sync of the log waits long behind one. While partitions
+// are written to, it then rests for as long as the step took, unless the disk is full.
+func (c *cleaner) pace(ctx context.Context) error {
+	if c.unpaced < paceBytes {
+		return nil
+	}
+	for _, w := range c.copiers {
+		if err := w.Commit(); err != nil {
+			return err
+		}
+	}
+	if applied := c.store.index.appliedUpto(); applied != c.stepApplied && !c.store.room.isFull() {
+		c.stepApplied = applied
+		pause(ctx, time.Since(c.stepBegan))
+	}
+	c.unpaced, c.stepBegan = 0, time.Now()
+	return nil
 }
 
 // copy writes what a partition still has of some entries, no more than a run takes, to a generation. The index points
@@ -79,6 +100,7 @@ func (c *cleaner) put(frames []recordlog.Frame, was recordlog.Position, generati
 	for i := range frames {
 		r.entries = append(r.entries, locate(&frames[i]))
 	}
+	c.unpaced += r.bytes()
 	c.moves = append(c.moves, recordlog.Frame{
 		Kind: recordlog.Moved, Partition: r.partition, Index: uint64(r.last()), Commit: uint64(was), Data: r.encode(),
 	})

@@ -163,6 +163,13 @@ func (x *index) savedUpto() recordlog.Position {
 	return x.saved
 }
 
+// appliedUpto returns the end of the last write that was applied.
+func (x *index) appliedUpto() recordlog.Position {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	return x.applied
+}
+
 // sync makes the rows durable.
 func (x *index) sync() error {
 	b := x.db.NewBatch()

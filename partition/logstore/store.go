@@ -70,11 +70,13 @@ type Store struct {
 
 	onDamage atomic.Pointer[func(*partition.Damage)]
 
-	queue   queue
-	syncs   chan *group
-	flying  atomic.Int32 // groups that are written and not reported
-	saveDue chan struct{}
-	saving  sync.Mutex // held while the index is saved
+	queue    queue
+	syncs    chan *group
+	flying   atomic.Int32 // groups that are written and not reported
+	fillDue  chan struct{}
+	unfilled int // bytes of small groups since that was woken
+	saveDue  chan struct{}
+	saving   sync.Mutex // held while the index is saved
 
 	mu      sync.Mutex
 	closing bool           // nobody enters any more
@@ -94,7 +96,7 @@ func Open(o Options) (*Store, error) {
 	o.CacheBytes, o.CleanEvery = cmp.Or(o.CacheBytes, 32<<20), cmp.Or(o.CleanEvery, 10*time.Second)
 	s := &Store{
 		o: o, room: newRoom(o), syncs: make(chan *group, groupsInFlight), saveDue: make(chan struct{}, 1),
-		died: make(chan struct{}), process: mathrand.Uint32(),
+		fillDue: make(chan struct{}, 1), died: make(chan struct{}), process: mathrand.Uint32(),
 	}
 	s.queue.init()
 	s.cleaner.init(s)
@@ -139,6 +141,7 @@ func (s *Store) open(ctx context.Context) (err error) {
 		return err
 	}
 	s.running.Go(func() { s.saveWhenDue(ctx) })
+	s.running.Go(func() { s.fillWhenDue(ctx) })
 	s.running.Go(func() { s.cleaner.run(ctx) })
 	s.running.Go(func() { s.watchRoom(ctx) })
 	return nil

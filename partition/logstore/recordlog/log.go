@@ -48,14 +48,18 @@ func (f File) Name() string { return fmt.Sprintf(fileName, uint64(f.Base), f.see
 
 // A spare is a file that waits to be used.
 type spare struct {
-	name  string
-	bytes int64
+	name      string
+	bytes     int64
+	unwritten int64 // how many of its last bytes are only allocated, as far as this process knows
 }
 
 // A Log is the files in one folder. Its methods may be called from any goroutine.
 type Log struct {
 	o          Options
 	isFollowed atomic.Bool // a reader was near the end since the newest file began
+
+	filling sync.Mutex // held while a spare is filled or taken, and before mu
+	zeros   []byte
 
 	mu           sync.RWMutex
 	files        []File // by Base
@@ -83,7 +87,7 @@ func Open(o Options) (*Log, error) {
 		if f.Bytes = info.Size(); f.Name() == name {
 			l.files = append(l.files, f)
 		} else {
-			l.spares = append(l.spares, spare{name, f.Bytes})
+			l.spares = append(l.spares, spare{name: name, bytes: f.Bytes})
 		}
 	}
 	slices.SortFunc(l.files, func(a, b File) int { return cmp.Compare(a.Base, b.Base) })
@@ -150,7 +154,7 @@ func (l *Log) Prepare() error {
 	if needless {
 		return nil
 	}
-	s.name = spareName()
+	s.name, s.unwritten = spareName(), s.bytes
 	f, err := l.o.FS.Create(l.path(s.name), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
@@ -185,7 +189,7 @@ func (l *Log) Free(f File, keep bool) error {
 	l.files = slices.DeleteFunc(l.files, func(other File) bool { return other.Base == f.Base && other.seed == f.seed })
 	keep = keep && len(l.spares) < sparesMax && !isMuchLess(f.Bytes, l.wantedBytes()) && f.Bytes <= l.o.FileBytes
 	l.mu.Unlock()
-	s := spare{spareName(), f.Bytes}
+	s := spare{name: spareName(), bytes: f.Bytes}
 	if !keep || l.o.FS.Rename(l.path(f.Name()), l.path(s.name)) != nil { // a full disk may have no room for a name
 		if err := l.o.FS.Remove(l.path(f.Name())); !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -235,6 +239,8 @@ func (l *Log) begin(base Position) (f File, to vfs.File, limit int64, err error)
 
 // takeSpare returns the oldest spare, or the zero one, and the size of the file that is made of it.
 func (l *Log) takeSpare() (s spare, limit int64) {
+	l.filling.Lock()
+	defer l.filling.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.spares) > 0 {
