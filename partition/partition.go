@@ -56,7 +56,7 @@ type Partition struct {
 	state   *state
 	tail    tail
 	waiting purgatory
-	// See Incomplete.
+	// See IsIncomplete and Damage.
 	incomplete bool
 	damage     *Damage
 

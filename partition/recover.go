@@ -31,7 +31,7 @@ type Survey struct {
 	Last                       consensus.Index
 	LastTerm, Term             consensus.Term // of the last entry, and the newest that it knows
 	Since                      consensus.Term `json:",omitempty"` // names the recovery that its log has gone through
-	// Incomplete says that its vote does not count, and that it may have had more (Partition.Incomplete).
+	// Incomplete says that its vote does not count, and that it may have had more (Partition.IsIncomplete).
 	Incomplete bool `json:",omitempty"`
 }
 

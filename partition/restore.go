@@ -12,13 +12,19 @@ import (
 const restoreBytes = 4 << 20
 
 // Restore makes a replica from what its store holds. It reads the entries that the last checkpoint has not seen yet, so
-// it is called from a worker. The replica begins as a follower. Where one of these entries is damaged its log ends
-// before that one, and it is Incomplete.
+// it is called from a worker. The replica begins as a follower. Where it needs an entry that is damaged, its log ends
+// before that one, and it is incomplete.
 func Restore(o Options, stored *Stored) (*Partition, error) {
 	p := &Partition{o: o, state: newState(), tail: tail{budget: o.Tails}, incomplete: stored.Incomplete}
 	base, err := newest(stored)
 	if err != nil {
 		return nil, fmt.Errorf("restore %s: %w", o.Name, err)
+	}
+	if o.Machine && stored.Checkpoint != nil && hasDamage(&o, stored.Snapshot.Index+1, base.state.applied) {
+		// The machine needs all entries for its rows, also those that the checkpoint has seen.
+		if base, err = newest(&Stored{Snapshot: stored.Snapshot, Last: stored.Last}); err != nil {
+			return nil, fmt.Errorf("restore %s: %w", o.Name, err)
+		}
 	}
 	p.state, p.begins = base.state, base.begins
 	if len(p.state.configuration.Voters) == 0 {
@@ -28,9 +34,13 @@ func Restore(o Options, stored *Stored) (*Partition, error) {
 	var unapplied []consensus.Entry
 	for next := max(p.state.applied, stored.Snapshot.Index) + 1; next <= stored.Last; {
 		entries, err := o.Read(next, stored.Last+1, restoreBytes)
-		if errors.As(err, &p.damage) {
-			p.incomplete, commit = true, min(commit, next-1)
-			break
+		if d, ok := errors.AsType[*Damage](err); ok {
+			if d.Batch == nil || d.Index > commit || o.Machine {
+				p.incomplete, p.damage, commit = true, d, min(commit, next-1)
+				break
+			}
+			// The state needs only the header of a batch. No entry that is applied here stays in memory.
+			entries, err = []consensus.Entry{{Index: d.Index, Term: d.Term, Kind: consensus.Batch, Data: d.Batch}}, nil
 		}
 		if err != nil {
 			return nil, fmt.Errorf("restore %s: read entry %d: %w", o.Name, next, err)
@@ -71,10 +81,24 @@ func Restore(o Options, stored *Stored) (*Partition, error) {
 	return p, nil
 }
 
-// Incomplete tells whether the replica lacks some of what it has stored, and may have acknowledged. Damage is the entry
-// before which its log ends, and nil where the store has lost a write. Such a replica must take no part in raft: Survey
-// and Recover are all that it is good for.
-func (p *Partition) Incomplete() (is bool, damage *Damage) { return p.incomplete, p.damage }
+// hasDamage tells whether one of the entries from lo to hi, both included, is damaged.
+func hasDamage(o *Options, lo, hi consensus.Index) bool {
+	for lo <= hi {
+		entries, err := o.Read(lo, hi+1, restoreBytes)
+		if err != nil {
+			return errors.As(err, new(*Damage))
+		}
+		lo = entries[len(entries)-1].Index + 1
+	}
+	return false
+}
+
+// IsIncomplete tells whether the replica lacks some of what it has stored, and may have acknowledged. Such a replica
+// must take no part in raft: Survey and Recover are all that it is good for.
+func (p *Partition) IsIncomplete() bool { return p.incomplete }
+
+// Damage returns the entry before which the log of an incomplete replica ends; nil where the store has lost a write.
+func (p *Partition) Damage() *Damage { return p.damage }
 
 // A base is where a restart continues from.
 type base struct {

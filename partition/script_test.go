@@ -93,12 +93,6 @@ func (h *harness) say(format string, args ...any) {
 func (h *harness) start() {
 	h.waiting = nil
 	h.stored.Last = consensus.Index(len(h.entries))
-	if n := len(h.entries); n > 0 {
-		h.stored.LastTerm = h.entries[n-1].Term
-	}
-	if h.stored.Last == h.stored.Snapshot.Index {
-		h.stored.LastTerm = h.stored.Snapshot.Term
-	}
 	p, err := Restore(h.o, &h.stored)
 	if err != nil {
 		h.say("restore: %v", err)

@@ -6,15 +6,16 @@ import (
 
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // A Store is the durable memory of all partitions of a node. partition/logstore implements it on disk, and logstoretest
 // in memory for the simulator; one suite holds both to the same contract.
 //
-// All methods may be called from any goroutine. Append, Drop and SaveCheckpoint return at once; the others read, may
-// block on the disk and are called from a worker. Once the disk has failed a write or a read, the store is dead: it
-// fails every later write with the first error and writes nothing more, because what a disk holds after a failed fsync
-// is unknown. Damaged data is an error of that call alone; see Mender.
+// All methods may be called from any goroutine. Append and Drop return at once, and SaveCheckpoint waits for no sync.
+// The others may block on the disk, and are called from a worker. Once the disk has failed a write or a read, the store
+// is dead: it fails every later write with the first error and writes nothing more, because what a disk holds after a
+// failed fsync is unknown. Damaged data is an error of that call alone; see Mender.
 type Store interface {
 	Log
 	Reader
@@ -33,8 +34,8 @@ type Log interface {
 	Append(w *Write)
 
 	// Entries returns the entries [lo, hi) of p, fewer where they exceed maxBytes, but at least one. It fails with
-	// ErrCompacted where lo is below the first index. What Append was handed is visible at the latest when Done reports
-	// it.
+	// ErrCompacted where the log has no entry lo, be that below its first index or above its last. What Append was
+	// handed is visible at the latest when Done reports it.
 	Entries(p kafka.PartitionNumber, lo, hi consensus.Index, maxBytes int) ([]consensus.Entry, error)
 
 	// Chunks calls yield for each chunk of the machine snapshot that belongs to the stored Snapshot of p, in order.
@@ -81,8 +82,8 @@ type Mender interface {
 	WatchDamage(tell func(*Damage))
 
 	// Mend stores copies of consecutive entries of p in place of those that are there, durably. The log stays the same:
-	// Mend stops at the first entry that the log does not have with that term. It fails where the log has another entry
-	// of that index and term.
+	// Mend stops at the first entry that the log does not have with that term. It fails where a copy has an entry's
+	// index and term, but another length or other offsets.
 	Mend(p kafka.PartitionNumber, copies []consensus.Entry) error
 }
 
@@ -92,6 +93,8 @@ type Damage struct {
 	// Index and Term name the entry on all replicas. The store keeps them apart from its bytes.
 	Index consensus.Index
 	Term  consensus.Term
+	// Batch is the entry where it is a batch of which only the records are damaged, and else nil. Its header is whole.
+	Batch record.Batch
 	Err   error // says where the entry lies
 }
 
@@ -108,9 +111,8 @@ type Stored struct {
 	Hard HardStateOf
 	// Snapshot stands for all entries up to and including its index. Its zero value is that of an empty log.
 	Snapshot Snapshot
-	// Last is the last entry's index and LastTerm its term; those of the snapshot where there is no entry.
-	Last     consensus.Index
-	LastTerm consensus.Term
+	// Last is the last entry's index; that of the snapshot where there is no entry.
+	Last consensus.Index
 	// Checkpoint is the newest one that the Cache has kept, nil where it has none. It may lie below the snapshot
 	// (then it is of no use) and never lies above Last.
 	Checkpoint []byte
@@ -156,5 +158,5 @@ type Write struct {
 	Done func(error)
 }
 
-// ErrCompacted is returned for entries that a snapshot stands for.
+// ErrCompacted is returned for an entry that the log does not have, most often because a snapshot stands for it.
 var ErrCompacted = errors.New("the entry is part of a snapshot")

@@ -34,6 +34,7 @@
 //	actors/api         » fetching.maybePick     waits for more where there is less than min.bytes
 //	actors/api           fetching.pick          takes what the limits allow, in the order of the partitions
 //	actors/replica     » Reader.Read            reads from the store what is not in memory
+//	partition/logstore » Store.Read             finds the batches' places in the index, and has them read and checked
 //	actors/api         » fetching.finish        puts the response together; the batches are sent as they are stored
 //
 // An OffsetCommit goes to the state machine of its group (partition.Machine), and its record then takes the way of a

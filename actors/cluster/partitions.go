@@ -229,6 +229,10 @@ func (p *partitions) reconcile(ctx actor.Context) {
 		p.start(ctx, kafka.MetadataPartition, p.template.metadataReplica(folder.ClusterID, folder.Replica),
 			p.metadataMembers())
 	}
+	if view.CutShort {
+		p.followed = nil
+		return
+	}
 	wanted := partitionsOf(image, p.nodeID)
 	if me := image.Broker(p.nodeID); me == nil || me.StoreID != folder.StoreID {
 		return // its replicas were those of another folder: this one's are named when the controller has registered it

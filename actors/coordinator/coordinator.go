@@ -76,6 +76,8 @@ type Committed struct {
 	Rows  []record.KeyValue
 	Whole bool         // they are all that there are; else what has changed since
 	Upto  kafka.Offset // the end of the log that they are from
+	// Incomplete says that they are of a log that damage has cut short (messages.Attached).
+	Incomplete bool
 }
 
 // Spawn starts a coordinator under the replica of its partition.
@@ -95,12 +97,12 @@ type coordinator struct {
 	self    *actor.PID
 	replica *actor.PID
 
-	reading *loadedRows         // the load that is under way
-	damage  *damage             // that the last one has met; nil for none
-	later   []*messages.Applied // while it is
-	loaded  bool
-	leads   kafka.LeaderEpoch // the epoch in which its replica leads; 0 where it does not
-	begun   bool              // it serves
+	reading      *loadedRows         // the load that is under way
+	isIncomplete bool                // as the replica has said last
+	later        []*messages.Applied // while it is
+	loaded       bool
+	leads        kafka.LeaderEpoch // the epoch in which its replica leads; 0 where it does not
+	begun        bool              // it serves
 	// stopping says that the actor ends.
 	stopping bool
 	upto     partition.Position // where the log ended that the rows are from

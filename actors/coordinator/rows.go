@@ -11,7 +11,6 @@ import (
 	"troupe/actors"
 	"troupe/actors/messages"
 	"troupe/partition"
-	"troupe/partition/consensus"
 	"troupe/partition/kafka"
 	"troupe/partition/record"
 )
@@ -28,8 +27,6 @@ const (
 	chunkBytes    = 1 << 20
 	unpackedBytes = 1 << 30
 	retryAfter    = 50 * time.Millisecond
-	// mendWithin is how long a coordinator waits for a damaged entry to be mended, before it fails.
-	mendWithin = 10 * time.Second
 )
 
 // attach asks the replica for what is committed from now on, and how far that goes back.
@@ -37,7 +34,7 @@ func (c *coordinator) attach() { c.send(c.replica, &messages.Attach{}) }
 
 // load reads what was committed before the coordinator was attached.
 func (c *coordinator) load(m *messages.Attached) {
-	c.loaded, c.later = false, nil
+	c.loaded, c.later, c.isIncomplete = false, nil, m.Incomplete
 	result := &loadedRows{upto: m.To}
 	c.reading = result
 	c.o.System.Work(c.self, func() any {
@@ -121,7 +118,7 @@ func appendRows(rows []record.KeyValue, b record.Batch) ([]record.KeyValue, erro
 // take makes what was read the coordinator's rows, and what was applied meanwhile.
 func (c *coordinator) take(m *loadedRows) {
 	c.reading = nil
-	if errors.Is(m.err, errNotThereYet) || c.awaitsMending(m.err) {
+	if errors.Is(m.err, errNotThereYet) {
 		c.o.System.After(retryAfter, c.self, &actors.Task{Of: c, Do: func() {
 			if c.reading == nil && !c.loaded { // else the replica has attached it again
 				c.attach()
@@ -132,7 +129,7 @@ func (c *coordinator) take(m *loadedRows) {
 	if m.err != nil {
 		panic(m.err)
 	}
-	c.loaded, c.upto, c.damage = true, m.upto, nil
+	c.loaded, c.upto = true, m.upto
 	for _, o := range c.keys {
 		clear(o.rows)
 	}
@@ -151,25 +148,6 @@ func (c *coordinator) take(m *loadedRows) {
 		c.send(c.replica, &messages.Snapshot{Chunks: c.snapshot(), Upto: c.upto})
 	}
 	c.maybeBegin()
-}
-
-// awaitsMending tells whether an error is about a damaged entry, of which the replica may still get a copy.
-func (c *coordinator) awaitsMending(err error) bool {
-	var d *partition.Damage
-	if !errors.As(err, &d) {
-		return false
-	}
-	now := c.o.System.Now()
-	if c.damage == nil || c.damage.index != d.Index {
-		c.damage = &damage{d.Index, now}
-	}
-	return now.Sub(c.damage.since) < mendWithin
-}
-
-// A damage is an entry that has kept the rows from being read since some time.
-type damage struct {
-	index consensus.Index
-	since time.Time
 }
 
 func (c *coordinator) applied(m *messages.Applied) {
@@ -230,7 +208,7 @@ func (c *coordinator) tellAll() {
 	for _, o := range c.sorted() {
 		all = append(all, sortedRows(o.rows)...)
 	}
-	c.o.Committed(Committed{Rows: all, Whole: true, Upto: c.upto.Offset})
+	c.o.Committed(Committed{Rows: all, Whole: true, Upto: c.upto.Offset, Incomplete: c.isIncomplete})
 }
 
 // snapshot writes the rows as chunks: each a sequence of keys and values, each led by its length.

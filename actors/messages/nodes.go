@@ -66,7 +66,8 @@ type Leader struct {
 	// Settled says that no crash brings back an earlier configuration: replicas that are not in this one are not
 	// needed.
 	Settled bool
-	// OutOfService says that the replica here has failed for good, so that nobody waits for it or counts on it.
+	// OutOfService says that the replica here has failed for good or is incomplete, so that nobody waits for it or
+	// counts on it.
 	OutOfService bool
 	// HighWatermark is kept up to date by a leader on this node, for metrics.
 	HighWatermark *atomic.Int64

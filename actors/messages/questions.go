@@ -62,8 +62,11 @@ func (m *ReadEntries) Undelivered() (*actor.PID, any) {
 	return m.Reply.refusal(kerr.NotLeaderForPartition)
 }
 
-// Entries are consecutive entries of a log; none where it lacks the one that was asked for.
-type Entries struct{ Entries []consensus.Entry }
+// Entries are consecutive entries of a log, from the Index that was asked for; none where the log lacks that entry.
+type Entries struct {
+	Index   consensus.Index
+	Entries []consensus.Entry
+}
 
 // FetchEnd withdraws the wait of a partition.Fetch that carried the same ReplyTo.
 type FetchEnd struct{ Reply ReplyTo }

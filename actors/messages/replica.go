@@ -29,7 +29,11 @@ type Attach struct{}
 
 // Attached says up to where a coordinator reads the records of the log from the store by itself. Those from To on
 // follow.
-type Attached struct{ To partition.Position }
+type Attached struct {
+	To partition.Position
+	// Incomplete says that more may have been committed here, which is lost to damage. Nothing follows then.
+	Incomplete bool
+}
 
 // Applied are committed batches, each once and in their order, up to a position.
 type Applied struct {

@@ -6,9 +6,9 @@
 //	                     ◄── messages.Reply ──────────        ◄── replica.written ── (one per write, after its sync)
 //
 // The actor is batching: it hands its whole backlog to the partition, takes one set of effects, and carries them out in
-// an order that matters: index rows, writes, committed records, leadership, answers. It never blocks. Loading, reading
-// the store and searching it for a timestamp are done by workers; a read's result goes from the worker to the asking
-// actor.
+// an order that matters: checkpoint, writes, raft's messages, committed records, leadership, answers. It waits for the
+// disk only where raft reads entries that have left the memory, a bounded amount in a turn. Loading, reading the store
+// and searching it for a timestamp are done by workers; a read's result goes from the worker to the asking actor.
 //
 // Records that have left the memory are read by the node's Reader. The replica tells a session where they are, and has
 // no part in the rest, unless they are gone by the time at which the store is read. A session on another node sends
@@ -35,7 +35,8 @@
 // go on after all.
 //
 // An entry that the store finds damaged is fetched from another replica (mend.go). A replica that can't be loaded whole
-// stands by until that is done. Where it can't be done the replica is given up, once the partition is led without it.
+// is incomplete, and stands by until that is done. Where no replica has the entry it asks the controller for a new raft
+// id, once the others lead, and is made anew from them. For the metadata the whole node begins anew.
 //
 // It imports partition, actors, actors/messages and actors/topology. Who may read what, and from when on, is never
 // decided here.

@@ -12,7 +12,7 @@ import (
 
 // turn carries out what the partition wants after a burst of messages.
 func (r *replica) turn() {
-	if r.p == nil || r.incomplete { // a write would pass for the next one of a whole log
+	if r.p == nil || r.p.IsIncomplete() { // any write would clear partition.Stored.Incomplete
 		return
 	}
 	e := r.p.Ready(r.o.System.Now())

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/go-kit/log/level"
@@ -24,20 +25,29 @@ import (
 const (
 	// mendBytes is how much is fetched at once: damage seldom hits one entry alone.
 	mendBytes = 1 << 20
-	// mendPause is how long the others have to answer, before they are asked again.
-	mendPause = time.Second
+	// mendPause is how long the others have to answer before they are asked again, and mendRounds how often they are.
+	mendPause  = time.Second
+	mendRounds = 30
 )
 
 // A mending is a damaged entry for which the other replicas are asked.
 type mending struct {
 	*partition.Damage
-	isDenied bool // some replica has said that it does not have it
-	isCopied bool // the store has been given a copy
+	rounds   int
+	asked    []kafka.BrokerID // in the last round
+	denied   []kafka.BrokerID // that have no copy, or none that the store takes
+	isCopied bool             // the store is writing a copy
+}
+
+// isHopeless tells whether all nodes that are there have no copy, or do not answer.
+func (m *mending) isHopeless() bool {
+	isOpen := func(node kafka.BrokerID) bool { return !slices.Contains(m.denied, node) }
+	return !m.isCopied && (m.rounds >= mendRounds || len(m.asked) > 0 && !slices.ContainsFunc(m.asked, isOpen))
 }
 
 // mend has a damaged entry fetched, unless another one is. Whoever needs the second one meets it again.
 func (r *replica) mend(d *partition.Damage) {
-	if r.mending != nil || !r.peers.areOthers() && !r.incomplete {
+	if r.mending != nil || r.givenUp || r.isRenewing || !r.peers.areOthers() && !r.isMetadata() {
 		return
 	}
 	level.Warn(r.o.System.Logger()).Log("msg", "an entry is damaged; the other replicas are asked for it",
@@ -46,26 +56,38 @@ func (r *replica) mend(d *partition.Damage) {
 	r.askOthers(r.mending)
 }
 
-// askOthers asks for a damaged entry until somebody answers. An incomplete replica asks until it has the entry: it is
-// of no use without.
+func (r *replica) isMetadata() bool { return r.o.Partition.Number == kafka.MetadataPartition }
+
+// askOthers asks for a damaged entry while there is hope. An incomplete replica asks until it has the entry: it is of
+// no use without.
 func (r *replica) askOthers(m *mending) {
-	// A node whose metadata is damaged may know of no broker. An older one that is asked all the same does not answer.
-	switch known := r.o.Router.View().Image.Level(); {
-	case r.mending != m:
+	if r.mending != m {
 		return
-	case m.isCopied:
-	case m.isDenied && !r.incomplete:
-		level.Error(r.o.System.Logger()).Log("msg", "an entry is damaged, and no replica that is there has it",
+	}
+	if m.isHopeless() && !r.isIncomplete() {
+		level.Error(r.o.System.Logger()).Log("msg", "an entry is damaged, and no replica that is there gives a copy",
 			"partition", r.o.Partition.Name, "err", m.Damage)
 		r.mending = nil
 		return
-	case known == 0 || known >= metadata.MendingLevel:
-		to := messages.ReplyTo{PID: r.self, Slot: uint64(m.Index)}
-		for _, id := range r.peers.where(func(uint64, kafka.BrokerID) bool { return true }) { // out of service or not
-			r.tell(id, &messages.ReadEntries{Index: m.Index, Term: m.Term, Reply: to})
-		}
 	}
 	r.after(mendPause, func() { r.askOthers(m) })
+	// All nodes have the metadata, and an image that is cut short may know neither them nor their level. An older node
+	// that is asked all the same does not answer.
+	view := r.o.Router.View()
+	m.asked = slices.DeleteFunc(view.Others(), func(node kafka.BrokerID) bool {
+		return !r.isMetadata() && len(r.peers.on(node)) == 0
+	})
+	if len(m.asked) > 0 || !r.isIncomplete() {
+		m.rounds++
+	}
+	if m.isCopied || !r.isMetadata() && view.Image.Level() < metadata.MendingLevel {
+		return
+	}
+	for _, node := range m.asked {
+		r.send(actors.At(messages.AddressOf(node), r.peers.name), &messages.ReadEntries{
+			Index: m.Index, Term: m.Term, Reply: messages.ReplyTo{PID: r.self, Slot: uint64(node)},
+		})
+	}
 }
 
 // giveEntries answers another replica that has a damaged entry.
@@ -75,45 +97,45 @@ func (r *replica) giveEntries(m *messages.ReadEntries) {
 		entries, err := store.Entries(number, m.Index, math.MaxInt64, mendBytes)
 		if errors.Is(err, partition.ErrCompacted) || errors.As(err, new(*partition.Damage)) ||
 			err == nil && entries[0].Term != m.Term {
-			return &messages.Entries{}, nil
+			return &messages.Entries{Index: m.Index}, nil
 		}
-		return &messages.Entries{Entries: entries}, err
+		return &messages.Entries{Index: m.Index, Entries: entries}, err
 	})
 }
 
 // fetched takes what another replica has answered.
 func (r *replica) fetched(answer *messages.Reply) {
-	m := r.mending
+	m, from := r.mending, kafka.BrokerID(answer.Slot)
 	got, ok := answer.Value.(*messages.Entries)
-	if !ok || m == nil || m.isCopied || answer.Slot != uint64(m.Index) {
+	if !ok || m == nil || m.isCopied || got.Index != m.Index || slices.Contains(m.denied, from) {
 		return
 	}
 	if len(got.Entries) == 0 {
-		m.isDenied = true
+		m.denied = append(m.denied, from)
 		return
 	}
 	m.isCopied = true
 	r.o.System.Work(r.self, func() any {
 		err := r.o.Store.Mend(m.Partition, got.Entries)
-		return &actors.Task{Of: r, Do: func() { r.mended(m, got.Entries[len(got.Entries)-1].Index, err) }}
+		return &actors.Task{Of: r, Do: func() { r.mended(m, from, got.Entries[len(got.Entries)-1].Index, err) }}
 	})
 }
 
-// mended goes on when the store has taken copies up to an entry, or has not.
-func (r *replica) mended(m *mending, last consensus.Index, err error) {
+// mended goes on when the store has taken a node's copies up to an entry, or has not.
+func (r *replica) mended(m *mending, from kafka.BrokerID, last consensus.Index, err error) {
 	if r.mending != m {
 		return
 	}
 	if err != nil {
 		level.Error(r.o.System.Logger()).Log("msg", "the copy of a damaged entry can't be stored",
 			"partition", r.o.Partition.Name, "err", err)
-		m.isCopied, m.isDenied = false, true
+		m.isCopied, m.denied = false, append(m.denied, from)
 		return
 	}
 	level.Warn(r.o.System.Logger()).Log("msg", "a damaged entry is mended with the copy of another replica",
 		"partition", r.o.Partition.Name, "entry", m.Index)
 	r.mending = nil
-	if r.incomplete {
+	if r.isIncomplete() {
 		r.dismiss()
 		r.p = nil
 		r.replace().load()
@@ -133,8 +155,9 @@ func (r *replica) beginIncomplete() {
 		"partition", r.o.Partition.Name, "log_end", r.p.Survey().LogEnd)
 	r.tellOutOfService(true)
 	r.attach()
-	if _, damage := r.p.Incomplete(); damage != nil {
-		r.mend(damage)
+	r.mending = nil // it may be of another entry
+	if d := r.p.Damage(); d != nil {
+		r.mend(d)
 	}
 	r.awaitRenewal()
 }
@@ -143,18 +166,17 @@ func (r *replica) beginIncomplete() {
 // its log may be the best that is left, for an operator to go on with.
 func (r *replica) awaitRenewal() {
 	r.after(mendPause, r.awaitRenewal)
-	view, m := r.o.Router.View(), r.mending
-	if l, ok := view.LeaderOf(r.o.Partition.Number); !ok || l.Broker == r.o.Broker ||
-		m != nil && (!m.isDenied || m.isCopied) {
-		return
-	}
-	// A replica that was mended now would take part under a raft id that is about to go.
-	r.mending = nil
-	if r.o.Partition.Number == kafka.MetadataPartition { // its raft id is that of the folder
+	view := r.o.Router.View()
+	l, isLed := view.LeaderOf(r.o.Partition.Number)
+	c, _ := view.Controller()
+	switch {
+	case !isLed || l.Broker == r.o.Broker || r.p.Damage() != nil && r.mending != nil && !r.mending.isHopeless():
+	case r.p.Since() != r.o.Members.Since: // an operator is about to have it go on alone
+	case r.isMetadata(): // its raft id is that of the folder
 		r.send(r.parent, &messages.Forgotten{Err: errors.New("damage has cut the metadata's log short")})
-		return
-	}
-	if c, ok := view.Controller(); ok && c.Coordinator != nil && view.Image.Level() >= metadata.MendingLevel {
+	case c.Coordinator != nil && view.Image.Level() >= metadata.MendingLevel:
+		// A replica that was mended from now on would take part under a raft id that is about to go.
+		r.mending, r.isRenewing = nil, true
 		q := &controller.RenewReplica{
 			Number: r.o.Partition.Number, Broker: r.o.Broker, RaftID: r.o.Partition.RaftID, Since: r.o.Members.Since,
 		}

@@ -95,8 +95,10 @@ func (r *Reader) unread(number kafka.PartitionNumber, err error) error {
 	image := r.Router.View().Image
 	name, isKnown := image.NameOf(number)
 	level.Error(r.System.Logger()).Log("msg", "can't read the log", "partition", name, "number", number, "err", err)
-	if isKnown && errors.As(err, new(*partition.Damage)) && len(image.Partition(name).All()) == 1 {
-		return kerr.CorruptMessage
+	if isKnown && errors.As(err, new(*partition.Damage)) {
+		if p := image.Partition(name); len(p.Replicas)-len(p.Adding) == 1 { // a new replica has nothing to give
+			return kerr.CorruptMessage
+		}
 	}
 	return kerr.KafkaStorageError
 }

@@ -51,11 +51,13 @@ func (r *replica) replace() *replica {
 // of this node whose data that is. A replica that is incomplete is given up as soon as the metadata names it no more.
 func (r *replica) isGivenUp() bool {
 	m, id := r.shared.Members, r.o.Partition.RaftID
-	return m.IsGivenUp(id, r.p.Since()) || r.incomplete && m.ReplicaOn(r.o.Broker) != id
+	return m.IsGivenUp(id, r.p.Since()) || r.isIncomplete() && m.ReplicaOn(r.o.Broker) != id
 }
 
+func (r *replica) isIncomplete() bool { return r.p != nil && r.p.IsIncomplete() }
+
 // takesPart tells whether the replica is one of its raft group. Otherwise it stands by.
-func (r *replica) takesPart() bool { return !r.givenUp && !r.incomplete }
+func (r *replica) takesPart() bool { return !r.givenUp && !r.isIncomplete() }
 
 // giveUp has the replica take no part any more, at once: with the others that were given up it might be a majority of
 // what was. Its data stays until the partition is led for good without it. Where the one that went on is lost for ever
@@ -93,8 +95,8 @@ func (r *replica) replaceGivenUp() {
 	}
 }
 
-// standsBy tells whether the replica was given up, and is the one that the node is to have.
-func (r *replica) standsBy() bool {
+// isGivenUpAndNamed tells whether the replica was given up, and is the one that the node is to have.
+func (r *replica) isGivenUpAndNamed() bool {
 	return r.givenUp && r.o.Partition.RaftID == r.o.Members.ReplicaOn(r.o.Broker)
 }
 

@@ -70,25 +70,24 @@ type replica struct {
 	asked       bool // the coordinator wants the records
 	attached    bool // and gets them
 
-	p         *partition.Partition // nil until it is loaded
-	tickets   tickets
-	peers     peers
-	quiet     bool // nothing was asked since the last retain
-	leads     bool // as the directory was told
-	led       *messages.Led
-	leader    uint64 // the raft id of whoever leads, 0 where that is not known
-	voters    []uint64
-	ticking   bool
-	leaving   bool                // its node is about to end
-	ending    bool                // this incarnation is, and its coordinator with it
-	solicited time.Time           // when another replica last asked for a vote
-	sendings  map[uint64]*sending // snapshots, by the raft id of the replica that gets it
-	receiving *receiving          // the snapshot that comes, nil where none does
-	high      *atomic.Int64       // the high watermark, for whoever wants to know it without asking
-	parent    *actor.PID
-	mending   *mending // the damaged entry that is being fetched, nil where none is
-	// incomplete says that the log that was loaded lacks some of what was stored. The replica takes no part (mend.go).
-	incomplete bool
+	p          *partition.Partition // nil until it is loaded
+	tickets    tickets
+	peers      peers
+	quiet      bool // nothing was asked since the last retain
+	leads      bool // as the directory was told
+	led        *messages.Led
+	leader     uint64 // the raft id of whoever leads, 0 where that is not known
+	voters     []uint64
+	ticking    bool
+	leaving    bool                // its node is about to end
+	ending     bool                // this incarnation is, and its coordinator with it
+	solicited  time.Time           // when another replica last asked for a vote
+	sendings   map[uint64]*sending // snapshots, by the raft id of the replica that gets it
+	receiving  *receiving          // the snapshot that comes, nil where none does
+	high       *atomic.Int64       // the high watermark, for whoever wants to know it without asking
+	parent     *actor.PID
+	mending    *mending // the damaged entry that is being fetched, nil where none is
+	isRenewing bool     // it is incomplete, and has asked for a new raft id
 	// replacement is the incarnation that has taken over within the same actor, where this one went on alone or was
 	// given up.
 	replacement *replica
@@ -206,7 +205,7 @@ func (r *replica) handle(message any) {
 	case *messages.Members:
 		r.peers.set(m)
 		switch {
-		case r.standsBy():
+		case r.isGivenUpAndNamed():
 		case r.p != nil && r.isGivenUp():
 			r.giveUp()
 			return
@@ -216,6 +215,9 @@ func (r *replica) handle(message any) {
 		}
 	case *messages.Look:
 		r.look()
+		return
+	case *messages.Damaged:
+		r.mend(m.Damage)
 		return
 	case *messages.ReadEntries:
 		r.giveEntries(m)
@@ -241,14 +243,13 @@ func (r *replica) begin(p *partition.Partition, err error) {
 	}
 	r.p = p
 	r.p.Configure(r.o.Partition.Config)
-	r.incomplete, _ = p.Incomplete()
 	switch {
-	case r.standsBy():
+	case r.isGivenUpAndNamed():
 		return
 	case r.isGivenUp():
 		r.giveUp()
 		return
-	case r.incomplete:
+	case r.isIncomplete():
 		r.beginIncomplete()
 		return
 	}
@@ -291,7 +292,7 @@ var errNoCoordinator = errors.New("the partition's coordinator has failed too of
 
 // stop notes the state, so that the next start has little to read, and sends everybody away.
 func (r *replica) stop() {
-	if r.p != nil && !r.incomplete {
+	if r.p != nil && !r.p.IsIncomplete() {
 		r.p.Checkpoint()
 		if state := r.p.Ready(r.o.System.Now()).Checkpoint; state != nil {
 			r.o.Store.SaveCheckpoint(r.o.Partition.Number, state)
@@ -318,7 +319,7 @@ func (r *replica) dismiss() {
 		r.answer(to, nil, errNotLeader)
 	}
 	r.endSendings()
-	if r.incomplete {
+	if r.isIncomplete() {
 		r.tellOutOfService(false)
 	}
 	if r.recoveryReply != nil {

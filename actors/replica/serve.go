@@ -16,8 +16,6 @@ func (r *replica) serve(message any) {
 		r.ask(m)
 	case *messages.ReadCold: // of a session on another node
 		r.o.Reader.Read(r.self, m)
-	case *messages.Damaged:
-		r.mend(m.Damage)
 	case *messages.FetchEnd:
 		if number, ok := r.tickets.withdraw(m.Reply); ok {
 			r.p.EndFetch(number)
@@ -100,7 +98,7 @@ func (r *replica) attach() {
 		return
 	}
 	r.attached = true
-	r.send(r.coordinator, &messages.Attached{To: r.p.Position()})
+	r.send(r.coordinator, &messages.Attached{To: r.p.Position(), Incomplete: r.isIncomplete()})
 	if r.leads {
 		r.tellLeading()
 	}

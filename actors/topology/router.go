@@ -24,6 +24,9 @@ type View struct {
 	Upto kafka.Offset
 	// Loaded says that the image has all that this node's data folder knew to be committed when the node began.
 	Loaded bool
+	// CutShort says that damage has cut this node's log of the metadata short. The image may be older than what the
+	// node has done by it before, so that no replica may be started, given up or deleted by it.
+	CutShort bool
 	// Complete says that the image has once had all that was committed before this node came. What an incomplete one
 	// lacks may exist.
 	Complete bool
@@ -212,6 +215,16 @@ func (v *View) WithMetadata(rows []record.KeyValue, whole bool, upto kafka.Offse
 		}
 	}
 	return &next, nil
+}
+
+// WithCutShort returns the view with CutShort as it is for rows that end at upto.
+func (v *View) WithCutShort(is bool, upto kafka.Offset) *View {
+	if is == v.CutShort || upto < v.Upto { // these rows were not taken
+		return v
+	}
+	next := *v
+	next.CutShort = is
+	return &next
 }
 
 // LeaderOf returns the leader of a partition number; ok is false where none is known.

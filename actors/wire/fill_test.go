@@ -35,7 +35,10 @@ var (
 	anyType     = reflect.TypeFor[any]()
 	messageType = reflect.TypeFor[pb.MessageType]()
 	entryType   = reflect.TypeFor[pb.EntryType]()
-	raftType    = reflect.TypeFor[pb.Message]()
+	// local are the fields that don't leave the node.
+	local = map[reflect.Type]string{
+		reflect.TypeFor[pb.Message](): "Responses", reflect.TypeFor[partition.Fetched](): "Buffer",
+	}
 )
 
 func (f *filler) fill(v reflect.Value) {
@@ -91,7 +94,7 @@ func (f *filler) fill(v reflect.Value) {
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if field := v.Type().Field(i); field.IsExported() && (v.Type() != raftType || field.Name != "Responses") {
+			if field := v.Type().Field(i); field.IsExported() && local[v.Type()] != field.Name {
 				f.fill(v.Field(i))
 			}
 		}

@@ -35,6 +35,7 @@ var values = newTable(append(answers,
 	as(61, 0, jsonFields[controller.RecoverPartitions]),
 	as(62, 0, jsonFields[controller.RenewReplica]),
 	as(63, 0, func(c *coder, m *messages.Entries) {
+		natural(c, &m.Index)
 		list(c, &m.Entries, func(c *coder, e *consensus.Entry) {
 			natural(c, &e.Index)
 			natural(c, &e.Term)

@@ -35,11 +35,18 @@ func (c *testCluster) writeMarked(ctx context.Context, from, to int, topics ...s
 
 func markOf(topic string, record int) []byte { return fmt.Appendf(nil, "%1000s %d.", topic, record) }
 
-// Where a frame is damaged, in bytes from its beginning.
-const inHeader, inRecords = 16, 500
+// A spot is some bytes of a frame: how many, and how far from its beginning.
+type spot struct{ at, bytes int }
 
-// damage changes a byte in the frame of a record, in the folder of a node that does not run.
-func (c *testCluster) damage(node int, topic string, record int, at int64) {
+var (
+	inHeader  = spot{16, 1}
+	inRecords = spot{110, 1}
+	// farAndWide takes both rosters that say whose write it was.
+	farAndWide = spot{16, 40 << 10}
+)
+
+// damage changes the first frame that has a mark in it, in the folder of a node that does not run.
+func (c *testCluster) damage(node int, mark []byte, where spot) {
 	c.t.Helper()
 	dir := filepath.Join(c.dir, fmt.Sprint(node), "records")
 	log, err := recordlog.Open(recordlog.Options{FS: vfs.Default, Dir: dir})
@@ -47,23 +54,24 @@ func (c *testCluster) damage(node int, topic string, record int, at int64) {
 		c.t.Fatal(err)
 	}
 	var position recordlog.Position
-	_, err = log.Scan(0, func(write []recordlog.Frame) error {
+	_, err = log.Scan(0, 0, func(write []recordlog.Frame) error {
 		for _, f := range write {
-			if bytes.Contains(f.Data, markOf(topic, record)) {
+			if position == 0 && f.RecordBatch() != nil && bytes.Contains(f.Data, mark) {
 				position = f.Position
 			}
 		}
 		return nil
 	}, func(recordlog.Loss) error { return nil })
 	if err != nil || position == 0 {
-		c.t.Fatalf("node %d does not have record %d of %s: %v", node, record, topic, err)
+		c.t.Fatalf("node %d does not have %q: %v", node, bytes.TrimSpace(mark), err)
 	}
 	file, _ := log.FileOf(position)
 	f, err := os.OpenFile(filepath.Join(dir, file.Name()), os.O_RDWR, 0)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if _, err := f.WriteAt([]byte{0xa5}, int64(position-file.Base)+at); errors.Join(err, f.Close()) != nil {
+	_, err = f.WriteAt(bytes.Repeat([]byte{0xa5}, where.bytes), int64(position-file.Base)+int64(where.at))
+	if err = errors.Join(err, f.Close()); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -90,7 +98,7 @@ func TestDamagedRecordsAreMended(t *testing.T) {
 		c.awaitEverywhere(ctx, "orders", first+39)
 		for node, server := range c.servers {
 			end(server)
-			c.damage(node+1, "orders", first+10*node+5, inRecords)
+			c.damage(node+1, markOf("orders", first+10*node+5), inRecords)
 		}
 		c.start(1, 2, 3)
 		c.read(ctx, "orders", 0, first+40)
@@ -107,21 +115,20 @@ func TestLostWriteCostsItsReplica(t *testing.T) {
 	ctx, c := threeWithOrders(t, 1)
 	c.create(ctx, "payments", 1, nil)
 	c.awaitInSync(ctx, "payments", 3)
-	for round, damaged := range []int{10, 77} {
+	for round, where := range []spot{inHeader, farAndWide} {
 		written := 40 * (round + 1)
 		c.writeMarked(ctx, written-40, written, "orders", "payments")
 		c.awaitEverywhere(ctx, "payments", written-1)
 		c.servers[2].kill()
-		c.damage(3, "orders", damaged, inHeader)
+		c.damage(3, markOf("orders", written-35), where)
 		c.awaitInSync(ctx, "orders", 2)
 		c.start(3)
 		c.awaitInSync(ctx, "orders", 3)
 		c.awaitInSync(ctx, "payments", 3)
 		said := fmt.Sprint(c.servers[2].log)
-		isAnonymous := strings.Contains(said, "of any partition")
-		if strings.Contains(said, "begins anew") != isAnonymous ||
-			strings.Contains(said, `recover`+"`"+`" partition=payments-0`) != isAnonymous || round == 0 && isAnonymous {
-			t.Fatalf("damage in record %d", damaged)
+		if strings.Contains(said, "the node begins anew") != (where == farAndWide) ||
+			strings.Contains(said, "recover`\" partition=payments-0") != (where == farAndWide) {
+			t.Fatalf("damage of %d bytes", where.bytes)
 		}
 	}
 	c.awaitVoters(ctx, 1, 2, 3)
@@ -129,6 +136,29 @@ func TestLostWriteCostsItsReplica(t *testing.T) {
 	c.writeMarked(ctx, 80, 81, "orders", "payments")
 	c.read(ctx, "orders", 0, 81)
 	c.read(ctx, "payments", 0, 81)
+}
+
+// A node whose log of the metadata ends before it knows any other node gets the entry all the same.
+func TestDamagedMetadataIsMended(t *testing.T) {
+	ctx, c := threeWithOrders(t, 1)
+	c.servers[2].kill()
+	c.damage(3, nil, inRecords)
+	c.start(3)
+	c.servers[2].awaitLog(ctx, "is mended with", "__cluster_metadata-0")
+}
+
+// The only node whose metadata is damaged waits for an operator, after an orderly end too.
+func TestDamagedMetadataOfTheOnlyNode(t *testing.T) {
+	ctx, c, args := oneNode(t)
+	c.servers[0].stop()
+	c.damage(1, []byte("topic/payments"), inRecords)
+	c.servers[0] = begin(t, args...)
+	c.awaitLost(ctx, 1, "__cluster_metadata-0")
+	code, out, stderr := c.recover(1, "__cluster_metadata-0", "--accept-data-loss")
+	if !strings.Contains(out, "recovered") {
+		t.Fatal(code, out, stderr)
+	}
+	c.read(ctx, "orders", 0, 40)
 }
 
 // oneNode starts a node without others, with two topics that have 40 records each.
@@ -144,11 +174,11 @@ func oneNode(t *testing.T) (context.Context, *testCluster, []string) {
 	return ctx, c, args
 }
 
-// The only replica says CORRUPT_MESSAGE of a damaged record, and serves those before and after it.
+// The only replica says CORRUPT_MESSAGE of a damaged record, and serves those before and after it, after a crash too.
 func TestDamagedRecordOfTheOnlyReplica(t *testing.T) {
 	ctx, c, args := oneNode(t)
-	c.servers[0].stop()
-	c.damage(1, "orders", 10, inHeader)
+	c.servers[0].kill()
+	c.damage(1, markOf("orders", 10), inRecords)
 	c.servers[0] = launch(t, args...)
 	client := c.client()
 	id, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client)
@@ -181,34 +211,31 @@ func TestDamagedRecordOfTheOnlyReplica(t *testing.T) {
 // served meanwhile, unless nothing says whose write is lost.
 func TestOnlyReplicaIsIncomplete(t *testing.T) {
 	for name, damage := range map[string]struct {
-		record int
-		at     int64
-		lost   []string
+		where spot
+		lost  string
 	}{
-		"a damaged entry":         {10, inRecords, []string{"orders-0"}},
-		"a lost write":            {10, inHeader, []string{"orders-0"}},
-		"a lost write of anybody": {39, inHeader, []string{"__cluster_metadata-0", "orders-0", "payments-0"}},
+		"a lost write":            {inHeader, "orders-0"},
+		"a lost write of anybody": {farAndWide, "__cluster_metadata-0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, c, args := oneNode(t)
 			c.servers[0].kill()
-			c.damage(1, "orders", damage.record, damage.at)
-			if len(damage.lost) == 1 {
+			c.damage(1, markOf("orders", 10), damage.where)
+			if damage.where == inHeader {
 				c.servers[0] = launch(t, args...)
 				c.read(ctx, "payments", 0, 40)
 				c.servers[0].kill()
 			}
 			c.servers[0] = begin(t, args...)
-			want := fmt.Sprintf("kept: records from offset 0 up to %d", damage.record-1)
-			if said := c.awaitLost(ctx, 1, damage.lost...); !strings.Contains(said, want) ||
-				!strings.Contains(said, "damaged data") {
+			if said := c.awaitLost(ctx, 1, damage.lost); !strings.Contains(said, "damaged data") ||
+				damage.where == inHeader && !strings.Contains(said, "kept: records from offset 0 up to 9") {
 				t.Errorf("the operator is told: %s", said)
 			}
 			c.until(ctx, "it is not recovered", func() bool {
 				code, _, _ := c.recover(1, "--all", "--accept-data-loss")
 				return code == exitOK
 			})
-			c.writeMarked(ctx, damage.record, 50, "orders")
+			c.writeMarked(ctx, 10, 50, "orders")
 			c.servers[0].kill()
 			c.servers[0] = launch(t, args...)
 			c.read(ctx, "orders", 0, 50)

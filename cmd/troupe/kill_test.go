@@ -137,7 +137,7 @@ func tear(t *testing.T, dir string, chance *rand.Rand) {
 	}
 	files := log.Files(0)
 	newest := files[len(files)-1]
-	end, err := log.Scan(newest.Base, func([]recordlog.Frame) error { return nil },
+	end, err := log.Scan(newest.Base, 0, func([]recordlog.Frame) error { return nil },
 		func(loss recordlog.Loss) error { return loss.Err })
 	if err != nil {
 		t.Fatal(err)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/go-kit/log"
+	"github.com/go-kit/log/level"
 	"github.com/spf13/cobra"
 
 	"troupe/partition/logstore"
@@ -22,25 +24,35 @@ func newLogCommands(c *console) *cobra.Command {
 
 func newLogReindex(c *console) *cobra.Command {
 	var data string
+	var accept bool
 	cmd := &cobra.Command{
 		Use:   "reindex",
 		Short: "Make a data folder's index anew from its record log",
-		Long: `Make the index of a data folder (log/) anew from its record log (records/), where
-the node says that the index is damaged. Nothing is lost by that. Stop the node first, and run this as the user that
-owns the folder. It may read the whole record log. Where it fails, the index that is there stays.`,
+		Long: `Make the index of a data folder (log/) anew, where the node says that it is
+damaged. It is made from the folder records/: the dump of the index there (INDEX-DUMP), and the writes after it. Stop
+the node first, and run this as the user that owns the folder. It may read the whole record log. Where it fails, the
+index that is there stays.
+
+Nothing is lost by that. Where one of these writes is damaged too it fails, unless --accept-data-loss is given. Then the
+replica whose write that was loses all later ones. It is made anew from other replicas, or waits for troupe partition
+recover.`,
 		Example: "  troupe log reindex --data /var/lib/troupe",
 	}
 	cmd.Flags().StringVar(&data, "data", "./troupe-data", "the node's data folder")
-	cmd.RunE = func(*cobra.Command, []string) error { return failed(reindex(c, data)) }
+	cmd.Flags().BoolVar(&accept, "accept-data-loss", false, "go on where writes in the record log are damaged")
+	cmd.RunE = func(*cobra.Command, []string) error { return failed(reindex(c, data, accept)) }
 	return cmd
 }
 
-func reindex(c *console, data string) error {
+func reindex(c *console, data string, acceptLoss bool) error {
 	if _, err := os.Stat(data); err != nil { // the store would make it
 		return fmt.Errorf("%w; name the node's data folder with --data", err)
 	}
 	fmt.Fprintf(c.err, "reading the record log in %s\n", data)
-	store, err := logstore.Open(logstore.Options{Dir: data, Reindex: true, CleanEvery: -1})
+	store, err := logstore.Open(logstore.Options{
+		Dir: data, Reindex: true, AcceptLoss: acceptLoss, CleanEvery: -1,
+		Logger: level.NewFilter(log.NewLogfmtLogger(c.err), level.AllowError()),
+	})
 	if err != nil {
 		return err
 	}

@@ -154,7 +154,7 @@ func describeLost(l *cluster.LostPartition) string {
 			l.HighWatermark-l.LogStart)
 	}
 	if l.Incomplete {
-		words += "  given up: what this node has written after that, which begins with damaged data\n"
+		words += "  given up: all later records on this node, which begin with damaged data\n"
 	}
 	if l.GivenUp {
 		words += "  another replica went on without this one; name it or its topic to recover it\n"

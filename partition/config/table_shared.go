@@ -51,7 +51,7 @@ var shared = []Property{
 	{Name: "log.index.interval.bytes", Topic: "index.interval.bytes", Type: Int, Default: "4096", Min: 0, Max: maxInt,
 		Dynamic: true,
 		Doc:     "How many bytes lie between two index entries.",
-		Effect:  "Accepted, without effect: index rows lie 64 KiB apart."},
+		Effect:  "Accepted, without effect: the index knows every batch."},
 	{Name: "log.local.retention.bytes", Topic: "local.retention.bytes", Type: Long, Default: "-2", Min: -2,
 		Max: 1 << 62, Dynamic: true,
 		Doc: "Size of the local part of a tiered log.", Effect: noTier},

@@ -19,6 +19,7 @@ const (
 type request struct {
 	write  *partition.Write
 	frames []recordlog.Frame
+	seals  bool // see recordlog.Writer.Seal
 	done   func(error)
 }
 
@@ -28,7 +29,7 @@ func (r *request) bytes() (n int) {
 		return 0
 	}
 	for i := range r.write.Entries {
-		n += len(r.write.Entries[i].Data) + 40
+		n += int(recordlog.Place{DataBytes: len(r.write.Entries[i].Data)}.Bytes())
 	}
 	for _, c := range r.write.Chunks {
 		n += len(c)
@@ -43,7 +44,7 @@ type group struct {
 	err      error
 }
 
-// queue holds the requests that the committer has not taken yet. Its bound is that of whoever waits for an answer.
+// queue holds the requests that writeGroups has not taken yet. Its bound is that of whoever waits for an answer.
 type queue struct {
 	mu      sync.Mutex
 	filled  *sync.Cond
@@ -106,8 +107,16 @@ func (s *Store) Drop(p kafka.PartitionNumber, done func(error)) {
 
 // await hands in frames as one write, and waits until it and everything before it is durable and in the index.
 func (s *Store) await(frames ...recordlog.Frame) error {
+	return s.awaitRequest(request{frames: frames})
+}
+
+// seal has the log say that its last write was synced, and whose it was.
+func (s *Store) seal() error { return s.awaitRequest(request{seals: true}) }
+
+func (s *Store) awaitRequest(r request) error {
 	done := make(chan error, 1)
-	s.enqueue(request{frames: frames, done: func(err error) { done <- err }})
+	r.done = func(err error) { done <- err }
+	s.enqueue(r)
 	select {
 	case err := <-done:
 		return err
@@ -122,8 +131,8 @@ func (s *Store) enqueue(r request) {
 	}
 }
 
-// commit turns what waits into groups, and writes them to the record log.
-func (s *Store) commit() {
+// writeGroups turns what waits into groups, and writes them to the record log.
+func (s *Store) writeGroups() {
 	defer close(s.syncs)
 	hards := framer{}
 	for {
@@ -146,6 +155,11 @@ func (s *Store) write(g *group, hards framer) (err error) {
 	frames, bytes := make([]recordlog.Frame, 0, len(g.requests)), 0
 	for i := range g.requests {
 		r, first := &g.requests[i], len(frames)
+		if r.seals {
+			if err := s.writer.Seal(); err != nil {
+				return err
+			}
+		}
 		frames = hards.appendFrames(frames, r)
 		if r.frames = frames[first:]; len(r.frames) == 0 {
 			continue
@@ -155,10 +169,9 @@ func (s *Store) write(g *group, hards framer) (err error) {
 		}
 		bytes += r.bytes()
 	}
-	if len(frames) == 0 {
-		return nil
+	if g.end, err = s.writer.Flush(); len(frames) == 0 {
+		return err
 	}
-	g.end, err = s.writer.Flush()
 	s.room.wrote(bytes)
 	s.noteSmall(bytes)
 	if s.o.OnGroup != nil {

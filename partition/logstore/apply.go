@@ -69,7 +69,7 @@ func (l *partitionLog) append(f *recordlog.Frame) error {
 		l.hard = partition.HardStateOf{HardState: readHardState(&v), Known: true}
 		return v.check("a hard state", f.Partition)
 	}
-	l.recent, l.last, l.lastTerm = append(l.recent, locate(f)), consensus.Index(f.Index), consensus.Term(f.Term)
+	l.recent, l.last = append(l.recent, locate(f)), consensus.Index(f.Index)
 	if f.Commit > 0 {
 		l.hard.Commit = consensus.Index(f.Commit)
 	}
@@ -145,9 +145,8 @@ func (l *partitionLog) setSnapshot(b *pebble.Batch, f *recordlog.Frame) {
 	l.isIncomplete = false
 	l.deleteChunks(b, f.Partition)
 	must(b.Set(key(snapshotKey, f.Partition), append(appendNumbers(nil, f.Index, f.Term), f.Data...), nil))
-	if l.snapshot = consensus.Index(f.Index); l.last <= l.snapshot {
-		l.last, l.lastTerm = l.snapshot, consensus.Term(f.Term)
-	}
+	l.snapshot = consensus.Index(f.Index)
+	l.last = max(l.last, l.snapshot)
 }
 
 // deleteChunks deletes them one by one: a range deletion for each snapshot would make every later read slower.

@@ -3,8 +3,10 @@ package logstore
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -20,6 +22,8 @@ const (
 	filesAtOnce = 8
 	// dumpsFreed is how many times its size a new dump has to let go, unless space is wanted: then once is enough.
 	dumpsFreed = 50
+	// damagedRounds is after how many rounds damaged files are tried again, so that replicas hear of the damage again.
+	damagedRounds = 60
 )
 
 // A cleaner gives back the space of what the index no longer points to. It frees the files in which nothing is needed,
@@ -28,12 +32,15 @@ const (
 // The log is in the order of time. So where all topics are kept equally long, retention empties whole files. Where
 // they are not, the survivors of a file are copied to the next generation, apart from younger data. They are copied
 // again only when some among them end in their turn: a byte is copied once for each retention that is shorter than
-// its own.
+// its own, and once more where a file is cleaned while only some of such data in it has ended.
 type cleaner struct {
-	store   *Store
-	fetched fetchCounts
+	store     *Store
+	fetched   fetchCounts
+	damagedAt atomic.Uint64 // the position of the last damaged entry that was met in generation 0
 
-	mu      sync.Mutex // held during a round
+	round   sync.Mutex // held during a round
+	mu      sync.Mutex // held by who copies entries or frees a file
+	rounds  int
 	copiers map[int]*recordlog.Writer
 	moves   []recordlog.Frame // of runs that are copied, and not yet moved in the index
 	buffer  []byte
@@ -75,9 +82,15 @@ func (c *cleaner) run(ctx context.Context) {
 // Clean gives back the space of entries that are not needed any more, as far as that is worth it. What a lack of space
 // or damaged data keeps it from is tried again by the next call; a disk that fails ends the store.
 func (s *Store) Clean(ctx context.Context) error {
+	s.cleaner.round.Lock()
+	defer s.cleaner.round.Unlock()
 	return s.withCleaner(func(c *cleaner) error {
 		defer func() { c.buffer = nil }()
-		return errors.Join(c.settle(c.freeFiles(ctx)), c.settle(c.sortFetched(ctx)), c.settle(c.moveOld(ctx)))
+		if c.rounds++; c.rounds%damagedRounds == 0 {
+			clear(c.damaged)
+		}
+		return errors.Join(s.seal(), c.settle(c.dumpBehindDamage()),
+			c.settle(c.freeFiles(ctx)), c.settle(c.sortFetched(ctx)), c.settle(c.moveOld(ctx)))
 	})
 }
 
@@ -128,6 +141,9 @@ func (c *cleaner) freeFiles(ctx context.Context) error {
 		return err
 	}
 	for _, v := range victims {
+		c.mu.Unlock() // Mend need not wait for the whole round
+		runtime.Gosched()
+		c.mu.Lock()
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -138,8 +154,8 @@ func (c *cleaner) freeFiles(ctx context.Context) error {
 	return nil
 }
 
-// passOver returns an error that was met in a file, unless it is damage. Then the file is left alone from now on, until
-// something is mended, or nothing in the file is needed any more.
+// passOver returns an error that was met in a file, unless it is damage. Then the file is left alone for a while, or
+// until something is mended, or nothing in the file is needed any more.
 func (c *cleaner) passOver(f recordlog.File, err error) error {
 	if !isDamage(err) {
 		return err

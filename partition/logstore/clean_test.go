@@ -120,7 +120,7 @@ func TestChooseVictims(t *testing.T) {
 }
 
 // Partitions are written side by side, each with its own retention. The disk holds little more than that keeps, files
-// are used again, and an entry is copied at most once for each retention that is shorter than its own.
+// are used again, and an entry is copied at most once for each class of retention. One of the shortest is never copied.
 func TestRetentions(t *testing.T) {
 	const entryBytes, entries = 2000, 1500
 	for name, keeps := range map[string][]consensus.Index{"alike": {300, 300, 300}, "mixed": {50, 400, entries}} {
@@ -155,7 +155,8 @@ func TestRetentions(t *testing.T) {
 			for n, keep := range keeps {
 				p := kafka.PartitionNumber(n + 1)
 				expectBatches(t, s, p, entries-keep+1, entries)
-				if copies, shorter := generationsOf(t, s, p), slices.Index(keeps, keep); copies > shorter {
+				copies, shorter := generationsOf(t, s, p), slices.Index(keeps, keep)
+				if copies > shorter+min(1, shorter) {
 					t.Errorf("entries that are kept for %d were copied %d times", keep, copies)
 				}
 			}

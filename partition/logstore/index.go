@@ -43,7 +43,6 @@ type index struct {
 type partitionLog struct {
 	hard           partition.HardStateOf
 	snapshot, last consensus.Index
-	lastTerm       consensus.Term
 	chunks         uint64 // how many the snapshot has
 	old            consensus.Index
 	isIncomplete   bool // see partition.Stored
@@ -75,7 +74,7 @@ func (l *partitionLog) encode() []byte {
 		incomplete = 1
 	}
 	row := appendVarints(make([]byte, 0, 48),
-		uint64(l.saved), uint64(l.snapshot), uint64(l.last), uint64(l.lastTerm), l.chunks, uint64(l.old), incomplete)
+		uint64(l.saved), uint64(l.snapshot), uint64(l.last), l.chunks, uint64(l.old), incomplete)
 	if l.hard.Known {
 		row = appendHardState(row, &l.hard.HardState)
 	}
@@ -86,7 +85,7 @@ func decodePartitionLog(p kafka.PartitionNumber, row []byte) (*partitionLog, err
 	v := varints{row: row}
 	l := &partitionLog{
 		saved: recordlog.Position(v.unsigned()), snapshot: consensus.Index(v.unsigned()),
-		last: consensus.Index(v.unsigned()), lastTerm: consensus.Term(v.unsigned()),
+		last:   consensus.Index(v.unsigned()),
 		chunks: v.unsigned(), old: consensus.Index(v.unsigned()), isIncomplete: v.unsigned() == 1,
 	}
 	if len(v.row) > 0 {

@@ -19,7 +19,7 @@ func (s *Store) Load(p kafka.PartitionNumber) (*partition.Stored, error) {
 	var out *partition.Stored
 	err := s.view(p, func(v *view) {
 		out = &partition.Stored{
-			Hard: v.hard, Snapshot: v.readSnapshot(), Last: v.last, LastTerm: v.lastTerm,
+			Hard: v.hard, Snapshot: v.readSnapshot(), Last: v.last,
 			Checkpoint: v.row(key(checkpointKey, p)), Incomplete: v.isIncomplete,
 		}
 	})

@@ -103,7 +103,7 @@ func harness(t *testing.T, o Options) *logstoretest.Harness {
 		Store:    s,
 		Clean:    func() error { return s.Clean(t.Context()) },
 		FailSync: func() { failing.Store(true) },
-		Damage:   func(p kafka.PartitionNumber, i consensus.Index) { damageEntry(t, s, o.FS, p, i, 100) },
+		Damage:   func(p kafka.PartitionNumber, i consensus.Index) { damageEntry(t, s, o.FS, p, i, 120) },
 		Reopen: func() partition.Store {
 			if err := s.Close(); err != nil {
 				t.Fatal(err)

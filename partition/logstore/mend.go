@@ -13,7 +13,30 @@ import (
 // WatchDamage has a function told of damaged entries; see partition.Mender.
 func (s *Store) WatchDamage(tell func(*partition.Damage)) { s.onDamage.Store(&tell) }
 
-// Mend puts copies in the place of entries; see partition.Mender. It waits for the cleaner's round to end.
+// noteDamage is told of a damaged entry, and where that lies.
+func (s *Store) noteDamage(d *partition.Damage, at recordlog.Position) {
+	if at.Generation() == 0 && at > recordlog.Position(s.cleaner.damagedAt.Load()) {
+		s.cleaner.damagedAt.Store(uint64(at))
+	}
+	if tell := s.onDamage.Load(); tell != nil {
+		(*tell)(d)
+	}
+}
+
+// dumpBehindDamage renews the dump where a replay from it would meet damage that is known. The index knows the writes
+// there, which such a replay would lose.
+func (c *cleaner) dumpBehindDamage() error {
+	if at := recordlog.Position(c.damagedAt.Load()); at == 0 || at < c.dump.upto || !c.dump.exists() {
+		return nil
+	}
+	if err := c.store.save(); err != nil {
+		return err
+	}
+	_, err := c.renewDump()
+	return err
+}
+
+// Mend puts copies in the place of entries; see partition.Mender. It waits while the cleaner empties a file.
 func (s *Store) Mend(p kafka.PartitionNumber, copies []consensus.Entry) error {
 	return s.withCleaner(func(c *cleaner) error {
 		for some := range slices.Chunk(copies, runEntriesMax) {

@@ -127,14 +127,9 @@ func (l *modelLog) compareLog(s *Store, p kafka.PartitionNumber) error {
 	if err != nil {
 		return err
 	}
-	term := l.snapshot.Term
-	if n := len(l.entries); n > 0 {
-		term = l.entries[n-1].Term
-	}
-	if got.Hard != l.hard || got.Last != l.last() || got.LastTerm != term || got.Snapshot.Index != l.snapshot.Index ||
+	if got.Hard != l.hard || got.Last != l.last() || got.Snapshot.Index != l.snapshot.Index ||
 		got.Snapshot.Term != l.snapshot.Term || !bytes.Equal(got.Snapshot.State, l.snapshot.State) {
-		return fmt.Errorf("it has %+v, want %+v and %+v up to entry %d of term %d",
-			got, l.hard, l.snapshot, l.last(), term)
+		return fmt.Errorf("it has %+v, want %+v and %+v up to entry %d", got, l.hard, l.snapshot, l.last())
 	}
 	var chunks [][]byte
 	if err := s.Chunks(p, func(c []byte) error { chunks = append(chunks, c); return nil }); err != nil {
@@ -305,6 +300,9 @@ func (h *history) step() {
 			h.store, err = Open(small(h.disk.FS))
 			return err
 		})
+	case n == 8 && len(after[p].entries) > 0:
+		copies := after[p].entries[h.r.IntN(len(after[p].entries)):]
+		h.do("mending", after, h.elsewhere, func() error { return h.store.Mend(p, copies) })
 	case n == 7:
 		delete(after, p)
 		h.do("a drop", after, h.elsewhere, func() error {
@@ -350,6 +348,45 @@ func TestCrashAtEveryWriteOfCleaning(t *testing.T) {
 	h := runHistory(t, 1, 400, 0.05, 1)
 	if t.Logf("%d crashes", h.crashes); h.copies == 0 {
 		t.Error("nothing was copied")
+	}
+}
+
+// The same for files that are sorted, and whose space is then used again.
+func TestCrashAtEveryWriteOfSorting(t *testing.T) {
+	const partitions = 40
+	h := &history{t: t, r: rand.New(rand.NewPCG(1, 0))}
+	h.store, h.disk, h.model, _ = h.start(crash{disk: vfs.NewCrashableMem(), before: model{}, after: model{}}, 0, false)
+	defer func() { h.store.Close() }()
+	writeRound := func(share float64, bytes int) {
+		for p := kafka.PartitionNumber(1); p <= partitions; p++ {
+			after := maps.Clone(h.model)
+			l := after[p]
+			entries := []consensus.Entry{batchAt(t, l.last()+1, bytes)}
+			l.entries, l.hard.Known = append(slices.Clip(l.entries), entries...), true
+			after[p] = l
+			h.do("a write", after, share, func() error {
+				h.store.Append(&partition.Write{Partition: p, Entries: entries, Hard: &l.hard.HardState})
+				return h.store.await()
+			})
+		}
+	}
+	for range 20 {
+		writeRound(0, 80)
+	}
+	for _, f := range h.store.records.Files(0) {
+		h.store.cleaner.fetched.note(h.store.records, slices.Repeat([]recordlog.Place{{Position: f.Base}}, 256))
+	}
+	for range 2 {
+		h.do("sorting", h.model, 1, func() error { return h.store.Clean(t.Context()) })
+	}
+	spares := func() int {
+		names, _ := h.disk.FS.List("data/records")
+		return len(slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, "spare-") }))
+	}
+	before := spares()
+	if writeRound(1, 2000); generationsOf(t, h.store, 3) == 0 || spares() >= before {
+		t.Errorf("partition 3 is in generation %d; of %d spares %d are left",
+			generationsOf(t, h.store, 3), before, spares())
 	}
 }
 

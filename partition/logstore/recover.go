@@ -30,7 +30,7 @@ func (s *Store) recover() error {
 	} else if err != nil {
 		return err
 	}
-	end, err := s.index.replay(s.o.Logger)
+	end, err := s.index.replay(s.o.Logger, true) // nothing else knows these writes
 	if errors.Is(err, errUnapplied) && isDamage(err) {
 		return fmt.Errorf("%s: %w", s.adviseReindex(), err)
 	} else if err != nil {
@@ -46,22 +46,25 @@ func (s *Store) recover() error {
 	return err
 }
 
-// ensureDump writes a dump where there is none, and where a partition is incomplete. No replay may meet that damage
-// again, from the index or from the dump: it would pass over the partition's writes that are still to come, too.
+// ensureDump writes a dump where there is none, and where a partition has become incomplete since. No replay may meet
+// that damage again, from the index or from the dump: it would pass over the partition's writes that are still to come.
 func (s *Store) ensureDump() error {
-	isIncomplete := len(s.index.partitions(func(l *partitionLog) bool { return l.isIncomplete })) > 0
-	if isIncomplete {
+	c := &s.cleaner
+	isNews := func(l *partitionLog) bool { return l.isIncomplete && (l.isDirty || l.saved > c.dump.upto) }
+	if len(s.index.partitions(isNews)) > 0 {
 		if err := s.save(); err != nil {
 			return err
 		}
-	} else if s.cleaner.dump.exists() {
+	} else if c.dump.exists() {
 		return nil
 	}
-	ok, err := s.cleaner.renewDump()
-	if !ok && err == nil && s.cleaner.dump.exists() {
-		return s.cleaner.removeDump()
+	switch ok, err := c.renewDump(); {
+	case ok || err != nil || !c.dump.exists():
+		return err
+	case c.isIndexDamaged:
+		return fmt.Errorf("%s: %w", s.adviseReindex(), ErrDamaged)
 	}
-	return err
+	return c.removeDump()
 }
 
 // adviseReindex is what an operator is told of a damaged index.
@@ -153,7 +156,7 @@ func (s *Store) rebuild(x *index) error {
 	if err := x.load(); err != nil {
 		return err
 	}
-	if _, err := x.replay(s.o.Logger); err != nil {
+	if _, err := x.replay(s.o.Logger, s.o.AcceptLoss); err != nil {
 		return err
 	}
 	if old := x.partitions((*partitionLog).hasOld); len(old) > 0 {

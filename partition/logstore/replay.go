@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -11,14 +12,22 @@ import (
 	"troupe/partition/logstore/recordlog"
 )
 
-// replay applies the writes that the rows lack, and returns where the record log ends.
-func (x *index) replay(logger log.Logger) (end recordlog.Position, err error) {
+var errLoss = errors.New("a write is lost, and with it all later ones of its partition; " +
+	"`troupe log reindex --accept-data-loss` goes on without them")
+
+// replay applies the writes that the rows lack, and returns where the record log ends. A write that is lost is an
+// error, unless that is accepted.
+func (x *index) replay(logger log.Logger, acceptLoss bool) (end recordlog.Position, err error) {
 	newest := x.saved
 	for _, l := range x.logs {
 		newest = max(newest, l.saved)
 	}
-	r := replayer{index: x, logger: logger, hurt: map[kafka.PartitionNumber]bool{}}
-	if end, err = x.records.Scan(x.saved, r.apply, r.lose); err != nil {
+	r := replayer{index: x, logger: logger, passedOver: map[kafka.PartitionNumber]bool{}}
+	lose := r.lose
+	if !acceptLoss {
+		lose = func(loss recordlog.Loss) error { return fmt.Errorf("%w: %w", errLoss, loss.Err) }
+	}
+	if end, err = x.records.Scan(x.saved, newest, r.apply, lose); err != nil {
 		return 0, err
 	}
 	if end < newest {
@@ -34,23 +43,23 @@ func (x *index) replay(logger log.Logger) (end recordlog.Position, err error) {
 // A replayer brings an index up to date while nobody else uses it. A partition of which a write is lost stays as it was
 // before that write: later ones may build on it.
 type replayer struct {
-	index  *index
-	logger log.Logger
-	hurt   map[kafka.PartitionNumber]bool // whose writes are passed over
+	index      *index
+	logger     log.Logger
+	passedOver map[kafka.PartitionNumber]bool
 	// hasLost says that a write is lost. The index is not saved from then on: a start after a crash has to meet the
 	// damage again, to know whose writes to pass over.
-	hasLost    bool
-	areAllHurt bool
+	hasLost   bool
+	passesAll bool
 }
 
 func (r *replayer) apply(write []recordlog.Frame) error {
 	switch first := &write[0]; {
 	case first.Kind == recordlog.Drop:
-		delete(r.hurt, first.Partition)
+		delete(r.passedOver, first.Partition)
 	case first.Kind == recordlog.Identity, first.Kind == recordlog.Moved: // these build on nothing that can be lost
-	case r.areAllHurt:
-		return r.hurtAt(first.Partition, first.Position)
-	case r.hurt[first.Partition]:
+	case r.passesAll:
+		return r.makeIncomplete(first.Partition, first.Position)
+	case r.passedOver[first.Partition]:
 		return nil
 	}
 	isDue, err := r.index.apply(write)
@@ -64,26 +73,26 @@ func (r *replayer) lose(loss recordlog.Loss) error {
 	r.hasLost = true
 	if !loss.IsAnonymous {
 		level.Error(r.logger).Log("msg", "a write is lost to damage", "number", loss.Partition, "err", loss.Err)
-		return r.hurtAt(loss.Partition, loss.Position)
+		return r.makeIncomplete(loss.Partition, loss.Position)
 	}
 	level.Error(r.logger).Log("msg", "writes are lost to damage, of any partition", "err", loss.Err)
-	r.areAllHurt = true
+	r.passesAll = true
 	all := r.index.partitions(func(l *partitionLog) bool { return !l.isEmpty() })
 	for _, p := range append(all, kafka.MetadataPartition) {
-		if err := r.hurtAt(p, ^recordlog.Position(0)); err != nil { // the rest of the file is lost
+		if err := r.makeIncomplete(p, ^recordlog.Position(0)); err != nil { // whatever its rows have
 			return err
 		}
 	}
 	return nil
 }
 
-// hurtAt makes a partition incomplete that has lost the write at a position, unless its rows have that write.
-func (r *replayer) hurtAt(p kafka.PartitionNumber, at recordlog.Position) error {
+// makeIncomplete makes a partition incomplete that has lost the write at a position, unless its rows have that write.
+func (r *replayer) makeIncomplete(p kafka.PartitionNumber, at recordlog.Position) error {
 	l := r.index.logOf(p)
-	if r.hurt[p] || l.saved > at && !l.isIncomplete {
+	if r.passedOver[p] || l.saved > at && !l.isIncomplete {
 		return nil
 	}
-	r.hurt[p], l.isIncomplete, l.isDirty = true, true, true
+	r.passedOver[p], l.isIncomplete, l.isDirty = true, true, true
 	// The checkpoint may be of a later entry.
 	return r.index.edit(func(b *pebble.Batch) error { return b.Delete(key(checkpointKey, p), nil) })
 }

@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -32,6 +33,7 @@ func crashedWithDamage(t *testing.T, i consensus.Index, at int64) *vfs.MemFS {
 		writeBatches(t, s, 4, i, i, 1000)
 		writeBatches(t, s, 2, i, i, 1000)
 	}
+	writeBatches(t, s, 7, 1, 2, 100)
 	s.SaveCheckpoint(4, []byte("of entry 60"))
 	if err := s.index.sync(); err != nil {
 		t.Fatal(err)
@@ -90,7 +92,8 @@ func TestStartWithALostWrite(t *testing.T) {
 	}
 }
 
-// Near the end of the log nothing says whose a damaged write was, and so no partition is known to be whole.
+// Near the end of the log nothing says whose a damaged write was, and so no partition is known to be whole: nor is one
+// that has only later writes.
 func TestStartWithALostWriteOfAnybody(t *testing.T) {
 	fs := crashedWithDamage(t, 59, 16)
 	for _, last := range []consensus.Index{58, 59} {
@@ -98,11 +101,96 @@ func TestStartWithALostWriteOfAnybody(t *testing.T) {
 		expectLog(t, s, 4, last, last == 58)
 		expectLog(t, s, 2, 58, true)
 		expectLog(t, s, 3, 5, true)
+		expectLog(t, s, 7, 0, true)
 		if got, err := s.Load(kafka.MetadataPartition); err != nil || !got.Incomplete {
 			t.Errorf("the metadata is %+v, %v", got, err)
 		}
 		writeBatches(t, s, 4, 59, 59, 1000)
 		fs = fs.CrashClone(vfs.CrashCloneCfg{})
+		s.Close()
+	}
+}
+
+// A write whose damage is known costs nothing when the index is made anew. One that nobody has read keeps the index
+// that is there, unless its loss is accepted.
+func TestReindexAfterDamage(t *testing.T) {
+	for _, isMended := range []bool{true, false} {
+		fs := vfs.NewMem()
+		o := roomy(fs)
+		s := open(t, o)
+		writeBatches(t, s, 4, 1, 60, 1000)
+		if damageEntry(t, s, fs, 4, 20, 16); isMended {
+			_, _ = s.Entries(4, 20, 21, 1)
+			if err := s.Mend(4, []consensus.Entry{batchAt(t, 20, 1000)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		clean(t, s)
+		s.Close()
+		o.Reindex = true
+		last := consensus.Index(60)
+		if !isMended {
+			if _, err := Open(o); !errors.Is(err, errLoss) {
+				t.Fatalf("it is made anew with %v", err)
+			}
+			s = open(t, roomy(fs))
+			expectBatches(t, s, 4, 21, 60)
+			s.Close()
+			o.AcceptLoss, last = true, 19
+		}
+		s = open(t, o)
+		expectLog(t, s, 4, last, !isMended)
+		s.Close()
+	}
+}
+
+// A start that finds a write lost and the index damaged keeps the dump, which it advises to use.
+func TestLostWriteAndDamagedIndex(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	s := open(t, roomy(fs))
+	defer s.Close()
+	chunks := [][]byte{make([]byte, 20_000)}
+	write(t, s, partition.Write{Partition: 3, Snapshot: &partition.Snapshot{Index: 1, Term: 1}, Chunks: chunks})
+	if err := errors.Join(s.save(), s.index.db.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	writeBatches(t, s, 4, 1, 60, 1000)
+	fs = fs.CrashClone(vfs.CrashCloneCfg{})
+	damageEntry(t, s, fs, 4, 20, 16)
+	damageBlobs(t, fs)
+	o := roomy(fs)
+	if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "troupe log reindex") {
+		t.Fatalf("it starts with %v", err)
+	}
+	o.Reindex, o.AcceptLoss = true, true
+	next := open(t, o)
+	defer next.Close()
+	expectLog(t, next, 4, 19, true)
+}
+
+// The last write is no torn tail once the cleaner has had a round, the store was closed, or the index knows of it.
+func TestDamageInTheLastWrite(t *testing.T) {
+	for name, then := range map[string]func(*Store) error{
+		"cleaned": func(s *Store) error { return s.Clean(t.Context()) },
+		"indexed": func(s *Store) error { writeBatches(t, s, 4, 3, 3, 1000); return s.index.sync() },
+		"closed":  (*Store).Close,
+	} {
+		fs := vfs.NewCrashableMem()
+		s := open(t, roomy(fs))
+		writeBatches(t, s, 4, 1, 3, 1000)
+		if err := then(s); err != nil {
+			t.Fatal(err)
+		}
+		o := roomy(fs.CrashClone(vfs.CrashCloneCfg{}))
+		if o.Reindex = name == "closed"; o.Reindex {
+			s = open(t, roomy(fs))
+		}
+		damageEntry(t, s, o.FS, 4, 3, 500)
+		s.Close()
+		s = open(t, o)
+		if _, err := s.Entries(4, 3, 4, 1); !errors.As(err, new(*partition.Damage)) {
+			t.Errorf("%s: it is read with %v", name, err)
+		}
 		s.Close()
 	}
 }

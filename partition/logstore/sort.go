@@ -55,6 +55,9 @@ func (r *run) isScattered() bool {
 // sorted already.
 func (c *cleaner) sortFetched(ctx context.Context) error {
 	s, fetched := c.store, c.fetched.take()
+	if len(fetched) == 0 {
+		return nil
+	}
 	var mixed []usage
 	for _, f := range c.files() {
 		if f.Base.Generation() > 0 || fetched[f.Base] < sortAfterEntries || len(mixed) == filesAtOnce {

@@ -48,6 +48,9 @@ type Options struct {
 	// Reindex has the index made anew from the record log, whatever has become of the one that is there. That one stays
 	// where it fails.
 	Reindex bool
+	// AcceptLoss lets an index that is made anew go without writes that are lost to damage. Their partitions are
+	// incomplete then. Without it that fails, since the index that is there may know these writes.
+	AcceptLoss bool
 }
 
 // A Store is an open data folder. Its methods may be called from any goroutine; see partition.Store.
@@ -135,7 +138,7 @@ func (s *Store) open(ctx context.Context) (err error) {
 		return err
 	}
 	s.prepareFile()
-	s.running.Go(s.commit)
+	s.running.Go(s.writeGroups)
 	s.running.Go(s.awaitSyncs)
 	if err := s.claim(); err != nil {
 		return err
@@ -216,6 +219,9 @@ func (s *Store) Close() error {
 func (s *Store) closeFiles() error {
 	var errs []error
 	if s.writer != nil {
+		if s.Err() == nil {
+			errs = append(errs, s.writer.Seal(), s.writer.Commit())
+		}
 		errs = append(errs, s.save(), s.writer.Close(), s.cleaner.close())
 	}
 	if s.index != nil {

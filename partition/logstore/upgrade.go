@@ -16,8 +16,9 @@ import (
 	"troupe/partition/record"
 )
 
-// This file has all that knows folders of the formats before 6. Their entries are rows in the database that is the
-// index now. They are read where they lie, and the cleaner moves them to the record log, partition by partition.
+// This file reads and moves folders of the formats before 6. Their entries are rows in the database that is the index
+// now. They are read where they lie, and the cleaner moves them to the record log, partition by partition. Other files
+// know of them through partitionLog.old and oldEntryKey.
 
 const (
 	oldHardBytes   = 5 * 8
@@ -65,7 +66,7 @@ func oldPartitionLog(db pebble.Reader, p kafka.PartitionNumber, hard []byte) (*p
 	if err != nil {
 		return l, err
 	}
-	l.snapshot, l.last, l.lastTerm = snapshot.Index, snapshot.Index, snapshot.Term
+	l.snapshot, l.last = snapshot.Index, snapshot.Index
 	if k, err := rowsOf(chunkKey, p).lastKey(db); err != nil {
 		return l, err
 	} else if k != nil {
@@ -75,13 +76,7 @@ func oldPartitionLog(db pebble.Reader, p kafka.PartitionNumber, hard []byte) (*p
 	if k == nil {
 		return l, err
 	}
-	l.last, l.old, l.lastTerm = consensus.Index(numberOf(k)), consensus.Index(numberOf(k)), l.hard.Term
-	// An entry that is damaged costs its partition alone, which finds that out when it reads the entry.
-	if row, err = get(db, k, oldEntryHeader); row != nil {
-		l.lastTerm = consensus.Term(binary.BigEndian.Uint64(row))
-	} else if !isDamage(err) {
-		return l, err
-	}
+	l.last, l.old = consensus.Index(numberOf(k)), consensus.Index(numberOf(k))
 	return l, nil
 }
 

@@ -47,8 +47,8 @@ func (s *Store) view(p kafka.PartitionNumber, look func(*view)) error {
 		defer v.rows.Close()
 		look(v)
 	}
-	if tell := s.onDamage.Load(); tell != nil && v.damage != nil {
-		(*tell)(v.damage)
+	if v.damage != nil {
+		s.noteDamage(v.damage, v.locate(v.damage.Index).Position)
 	}
 	return s.unread(v.err)
 }
@@ -158,6 +158,9 @@ func (v *view) read(dst []byte, s *selection) ([]byte, []recordlog.Frame) {
 	if errors.Is(err, ErrDamaged) {
 		i := s.indexes[len(frames)]
 		v.damage = &partition.Damage{Partition: v.partition, Index: i, Term: v.locate(i).term, Err: err}
+		if records, ok := errors.AsType[*recordlog.RecordsError](err); ok {
+			v.damage.Batch = records.Batch
+		}
 		if err = nil; len(frames) == 0 {
 			err = v.damage
 		}

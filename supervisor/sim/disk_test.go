@@ -124,7 +124,6 @@ func (s *simulation) damage(f *simFault, n *simNode, lose bool) {
 	if err != nil {
 		return // it has failed
 	}
-	numbers = slices.DeleteFunc(numbers, func(p kafka.PartitionNumber) bool { return p == kafka.MetadataPartition })
 	if len(numbers) == 0 {
 		return
 	}
@@ -141,6 +140,9 @@ func (s *simulation) damage(f *simFault, n *simNode, lose bool) {
 	x := &simDamage{number, entries[0], f}
 	n.damaged = x
 	s.result.damaged++
+	if number == kafka.MetadataPartition {
+		n.restored = true // it may begin anew
+	}
 	if lose {
 		n.crash()
 		n.store.LoseWrites(number, i-1)

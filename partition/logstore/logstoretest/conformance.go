@@ -22,7 +22,7 @@ type Harness struct {
 	Reopen func() partition.Store
 	// FailSync makes the next sync, and so the store, fail.
 	FailSync func()
-	// Damage changes a byte of an entry that is durable.
+	// Damage changes a byte in the records of a batch that is durable.
 	Damage func(p kafka.PartitionNumber, i consensus.Index)
 }
 
@@ -143,7 +143,7 @@ func writeAndLoad(t *testing.T, h *Harness) {
 	h.SaveCheckpoint(p, []byte("state"))
 	check := func() {
 		s := h.load(t, p)
-		if s.Hard.HardState != hard || !s.Hard.Known || s.Last != 3 || s.LastTerm != consensus.Term(p) ||
+		if s.Hard.HardState != hard || !s.Hard.Known || s.Last != 3 ||
 			string(s.Checkpoint) != "state" {
 			t.Errorf("%+v", s)
 		}
@@ -188,8 +188,8 @@ func truncate(t *testing.T, h *Harness) {
 	h.Write(t, &partition.Write{Partition: p, Entries: entries(5, 7, 2)})
 	h.expect(t, 1, 7, append(entries(1, 5, 1), entries(5, 7, 2)...))
 	check := func() {
-		if s := h.load(t, p); s.Last != 6 || s.LastTerm != 2 {
-			t.Errorf("last entry %d of term %d", s.Last, s.LastTerm)
+		if s := h.load(t, p); s.Last != 6 {
+			t.Errorf("last entry %d", s.Last)
 		}
 		if s := h.load(t, p+1); s.Last != 10 {
 			t.Errorf("the neighbour's last entry is %d", s.Last)

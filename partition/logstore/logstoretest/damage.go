@@ -9,9 +9,10 @@ import (
 	"troupe/partition"
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
-// Damage makes a durable entry unreadable, until it is mended or replaced.
+// Damage makes a durable entry unreadable, until it is mended or replaced. A batch at an even index keeps its header.
 func (m *Memory) Damage(p kafka.PartitionNumber, i consensus.Index) {
 	m.change(p, func(d *rows) { d.damaged = append(slices.Clip(d.damaged), i) })
 }
@@ -72,6 +73,10 @@ func (m *Memory) check(p kafka.PartitionNumber, e consensus.Entry) error {
 		return nil
 	}
 	d := &partition.Damage{Partition: p, Index: e.Index, Term: e.Term, Err: errSimulatedDamage}
+	if e.Kind == consensus.Batch && e.Index%2 == 0 {
+		d.Batch = make(record.Batch, len(e.Data))
+		copy(d.Batch, e.Data[:record.HeaderSize])
+	}
 	if m.onDamage != nil {
 		m.onDamage(d)
 	}
@@ -122,7 +127,8 @@ func damaged(t *testing.T, h *Harness) (all []consensus.Entry) {
 func expectDamage(t *testing.T, err error) {
 	t.Helper()
 	var d *partition.Damage
-	if !errors.As(err, &d) || d.Partition != p || d.Index != 70 || d.Term != 2 {
+	if !errors.As(err, &d) || d.Partition != p || d.Index != 70 || d.Term != 2 ||
+		d.Batch == nil || d.Batch.NextOffset() != 70 {
 		t.Fatalf("%v, want the damage of entry 70 in term 2", err)
 	}
 }

@@ -60,7 +60,7 @@ func reset(t *testing.T, h *Harness) {
 	check := func() {
 		t.Helper()
 		s := h.load(t, p)
-		if s.Last != 102 || s.LastTerm != 4 || s.Snapshot.Index != 100 || string(s.Snapshot.State) != "then" {
+		if s.Last != 102 || s.Snapshot.Index != 100 || string(s.Snapshot.State) != "then" {
 			t.Errorf("%+v", s)
 		}
 		if c := string(s.Checkpoint); c != "old" && c != "" {
@@ -95,7 +95,7 @@ func reset(t *testing.T, h *Harness) {
 		check()
 	}
 	h.Write(t, &partition.Write{Partition: p, Reset: true, Snapshot: &partition.Snapshot{Index: 200, Term: 5}})
-	if s := h.load(t, p); s.Last != 200 || s.LastTerm != 5 {
+	if s := h.load(t, p); s.Last != 200 {
 		t.Errorf("%+v", s)
 	}
 	h.Write(t, &partition.Write{Partition: p, Entries: entries(201, 203, 5)})

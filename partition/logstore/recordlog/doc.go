@@ -12,10 +12,11 @@
 // name of a file says where its predecessor ends.
 //
 // The top byte of a position is its generation. Generation 0 is the log proper: every write goes there, in order, and
-// Scan replays it. Generation n holds the entries that a cleaner has copied n times. These are only read by position.
+// Scan replays it. Later generations hold copies of entries, which are only read by position.
 //
 // A file that is freed becomes a spare, of which there are at most two, and is renamed when it is used again. A synced
-// write to blocks that were written before costs about half of one to blocks that are only allocated.
+// write to blocks that were written before costs about half of one to blocks that are only allocated. So a new spare
+// can be filled with zeros ahead (Log.FillSpare).
 //
 // # Crashes
 //
@@ -24,11 +25,13 @@
 // crash has left there is never written over, nor taken for the continuation of later frames.
 //
 // Marks tell a torn tail from damage. A mark is a frame that says how far the log was synced when it was written. A bad
-// frame is damage where a later mark says that it was synced. Damage in the very last writes looks like a torn tail.
+// frame is damage where a later mark says that it was synced. Damage in the very last writes looks like a torn tail,
+// until the next write or Writer.Seal.
 //
 // Rosters tell whom damage has hurt. A roster is a frame that names the partitions of the writes before it, and where
 // each begins. One is written every 16 KiB, and each write stands in two. So Scan knows whose write it can't read, and
-// where the next one is. It does not know that at a file's end, nor where damage is so long that it takes two rosters.
+// where the next one is. A file ends with one more. Scan does not know that for the writes after the last roster, nor
+// where damage takes both rosters.
 //
 // # Non-obvious
 //

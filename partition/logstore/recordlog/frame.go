@@ -14,7 +14,7 @@ type Position uint64
 
 const generationShift = 56
 
-// Generation tells how often the entries at a position have been copied.
+// Generation is 0 for the log proper, and higher for copies.
 func (p Position) Generation() int { return int(p >> generationShift) }
 
 // A Kind says what a frame holds.

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"troupe/partition/record"
 )
 
 // Frames are read with one call where no more than gapBytesMax lie between them, up to stretchBytesMax.
@@ -25,6 +27,18 @@ type stretch struct {
 func (s *stretch) end() Position { return s.places[len(s.places)-1].End() }
 
 func (s *stretch) bytes() int { return int(s.end() - s.places[0].Position) }
+
+// A RecordsError is the error about a batch whose header is whole, and whose records are not.
+type RecordsError struct {
+	Batch record.Batch
+	err   error
+}
+
+// Error names the place.
+func (e *RecordsError) Error() string { return e.err.Error() }
+
+// Unwrap returns an error with ErrDamaged.
+func (e *RecordsError) Unwrap() error { return e.err }
 
 // Read returns the frames at some places, which were flushed. Their data is appended to dst, one after the other, and
 // is a part of the returned slice. A frame that is not what was written is an error with ErrDamaged and its place.
@@ -48,8 +62,12 @@ func (l *Log) Read(dst []byte, places []Place) ([]byte, []Frame, error) {
 		}
 		for _, p := range s.places {
 			f, ok := decode(raw[p.Position-first:p.End()-first], p.Position, s.file.seed)
-			if !ok || len(f.Data) != p.DataBytes || f.HasDamagedRecords() {
+			if !ok || len(f.Data) != p.DataBytes {
 				return dst, frames, l.damaged(s.file, p.Position, "a checksum does not fit")
+			}
+			if f.HasDamagedRecords() {
+				err := l.damaged(s.file, p.Position, "the checksum of a batch's records does not fit")
+				return dst, frames, &RecordsError{slices.Clone(f.Data), err}
 			}
 			dst = append(dst, f.Data...)
 			f.Data = slices.Clip(dst[len(dst)-p.DataBytes:])
@@ -141,15 +159,6 @@ const prefetchBytes = 128 << 10
 func (r *reader) prefetch(from, to Position) {
 	for at := from; at < to; at += prefetchBytes {
 		_ = r.open.Prefetch(int64(at-r.file.Base), int64(min(prefetchBytes, to-at))) // the read finds any error
-	}
-}
-
-// ReadAhead has the disk begin to read a whole file into the page cache.
-func (l *Log) ReadAhead(f File) {
-	r := reader{log: l}
-	defer r.close()
-	if r.use(f, f.Base) == nil {
-		r.prefetch(f.Base, f.Base+Position(f.Bytes))
 	}
 }
 

@@ -35,7 +35,7 @@ func open(t *testing.T, fs vfs.FS, dir string) *Log {
 
 // scan returns the indexes of all frames, each write's in a list. A lost write is an error.
 func scan(l *Log) (writes [][]uint64, end Position, err error) {
-	end, err = l.Scan(0, func(write []Frame) error {
+	end, err = l.Scan(0, 0, func(write []Frame) error {
 		var indexes []uint64
 		for _, f := range write {
 			if want := frame(f.Index, len(f.Data)); !bytes.Equal(f.Data, want.Data) {
@@ -155,7 +155,7 @@ func TestDamage(t *testing.T) {
 				t.Errorf("byte %d is read with %v", at, err)
 			}
 			writes := 0
-			_, err := open(t, fs, "").Scan(0, func([]Frame) error { writes++; return nil },
+			_, err := open(t, fs, "").Scan(0, 0, func([]Frame) error { writes++; return nil },
 				func(loss Loss) error { return loss.Err })
 			if at >= headerBytes+record.HeaderSize {
 				if err != nil || writes != 2 {
@@ -168,8 +168,7 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// Wherever a block is damaged, every write is found again or is said to be lost, with its partition. Only at the end of
-// the log is that not known.
+// Wherever a block is damaged, every write is found again or is said to be lost, with its partition.
 func TestRostersNameWhatIsLost(t *testing.T) {
 	const writes, fileBytes = 300, 1 << 20
 	r, disk := rand.New(rand.NewPCG(1, 0)), vfs.NewCrashableMem()
@@ -186,13 +185,14 @@ func TestRostersNameWhatIsLost(t *testing.T) {
 		}
 		all = append(all, listing{frames[0].Position, frames[0].Partition})
 	}
-	for at := all[0].position; at < all[writes-4].position-blockBytes; at += blockBytes {
+	check(t, w.Seal(), w.Commit())
+	for at := all[0].position; at < all[writes-1].position-blockBytes; at += blockBytes {
 		l, err := Open(Options{FS: disk.CrashClone(vfs.CrashCloneCfg{}), FileBytes: fileBytes})
 		check(t, err)
 		overwrite(t, l, at, bytes.Repeat([]byte{0xa5}, blockBytes))
 		var found []listing
 		lost, isAnonymous := 0, false
-		_, err = l.Scan(0, func(write []Frame) error {
+		_, err = l.Scan(0, 0, func(write []Frame) error {
 			if len(write) != 2 {
 				t.Errorf("a write has %d frames", len(write))
 			}
@@ -203,8 +203,7 @@ func TestRostersNameWhatIsLost(t *testing.T) {
 			found = append(found, listing{loss.Position, loss.Partition})
 			return nil
 		})
-		isLate := at+2*rosterEveryBytes > w.End()
-		if check(t, err); lost == 0 || isAnonymous && !isLate || !isAnonymous && !slices.Equal(found, all) {
+		if check(t, err); lost == 0 || isAnonymous || !slices.Equal(found, all) {
 			t.Errorf("damage at %d of %d: %d writes are found, %d of them lost; anonymous: %v",
 				at, w.End(), len(found), lost, isAnonymous)
 		}
@@ -249,7 +248,7 @@ func TestReuse(t *testing.T) {
 	commit(t, w, frame(3, blockBytes-headerBytes))
 	l = open(t, fs, "")
 	newest, frames := l.Files(0)[1], 0
-	end, err := l.Scan(newest.Base, func([]Frame) error { frames++; return nil }, nil)
+	end, err := l.Scan(newest.Base, 0, func([]Frame) error { frames++; return nil }, nil)
 	if err != nil || frames != 1 || end != newest.Base+blockBytes || newest.Bytes <= blockBytes {
 		t.Errorf("%d frames in %+v, up to %d: %v", frames, newest, end, err)
 	}

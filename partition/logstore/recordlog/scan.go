@@ -17,16 +17,18 @@ const scanBytes = 1 << 20
 type Loss struct {
 	Position  Position // where the write begins
 	Partition kafka.PartitionNumber
-	// IsAnonymous says that no roster tells whose it was. Then the rest of its file is lost with it.
+	// IsAnonymous says that no roster tells whose it was. Then more may be lost, up to the next mark or roster.
 	IsAnonymous bool
 	Err         error // names the place, with ErrDamaged
 }
 
 // Scan hands the writes of generation 0 from a position on to apply, and those that are lost to lose, in their order.
-// It returns where the log ends. From is 0 or the end of a write. The frames live until apply returns. A torn tail is
-// left out. A batch of which only the records are damaged is handed out: that is an error for whoever reads it.
-// Everything that is handed out is durable by then.
-func (l *Log) Scan(from Position, apply func(write []Frame) error, lose func(Loss) error) (end Position, err error) {
+// It returns where the log ends. From is 0 or the end of a write, and the log is known to be synced up to synced. The
+// frames live until apply returns. A torn tail is left out. A batch of which only the records are damaged is handed
+// out: that is an error for whoever reads it. Everything that is handed out is durable by then.
+func (l *Log) Scan(
+	from, synced Position, apply func(write []Frame) error, lose func(Loss) error,
+) (end Position, err error) {
 	files := l.Files(0)
 	for len(files) > 1 && files[1].Base <= from {
 		files = files[1:]
@@ -45,7 +47,7 @@ func (l *Log) Scan(from Position, apply func(write []Frame) error, lose func(Los
 		return 0, err
 	}
 	for i, f := range files {
-		s := scanner{log: l, file: f, at: max(from, f.Base), apply: apply, lose: lose}
+		s := scanner{log: l, file: f, at: max(from, f.Base), synced: synced, apply: apply, lose: lose}
 		if i+1 < len(files) {
 			s.end = files[i+1].Base - alignment
 		}
@@ -85,8 +87,9 @@ type scanner struct {
 	end  Position // where the file is known to end; 0 for the newest one
 	open vfs.File
 	// As in Scan.
-	apply func([]Frame) error
-	lose  func(Loss) error
+	synced Position
+	apply  func([]Frame) error
+	lose   func(Loss) error
 	// window has the bytes of the file from windowAt on, which is a multiple of blockBytes.
 	window   []byte
 	windowAt int64
@@ -152,7 +155,7 @@ func (s *scanner) next() (f Frame, last bool, err error) {
 // wasSynced tells whether the frame at the scanner's position had been synced: a later file or a mark says so. A bad
 // frame is damage then, and otherwise the beginning of a torn tail.
 func (s *scanner) wasSynced() (bool, error) {
-	if s.end != 0 {
+	if s.end != 0 || s.at < s.synced {
 		return true, nil
 	}
 	f, err := s.find(mark, 0, func(f *Frame) bool { return Position(f.Index) > s.at })
@@ -168,7 +171,11 @@ func (s *scanner) skip(write Position) (next Position, err error) {
 		return 0, err
 	}
 	if loss.IsAnonymous = f.Kind == 0 || Position(f.Index) > write; loss.IsAnonymous {
-		return s.fileEnd(), s.lose(loss)
+		next = cmp.Or(f.Position, s.fileEnd())
+		if f, err = s.find(mark, 0, func(*Frame) bool { return true }); err != nil {
+			return 0, err
+		}
+		return min(next, cmp.Or(f.Position, next)), s.lose(loss)
 	}
 	for _, w := range readRoster(&f) {
 		if w.position > write {
@@ -207,7 +214,7 @@ func (s *scanner) find(kind Kind, dataBytesMax int, isWanted func(*Frame) bool) 
 		if b == nil {
 			continue
 		}
-		if f, ok := decode(b, at, s.file.seed); ok && isWanted(&f) {
+		if f, ok := decode(b, at, s.file.seed); ok && f.Place().End() <= s.fileEnd() && isWanted(&f) {
 			return f, nil
 		}
 	}

@@ -21,12 +21,13 @@ var errClosed = errors.New("the file was closed before it was synced")
 // A Writer appends to one generation of a log. One goroutine calls its methods, but Sync may be called by another one
 // at the same time. After an error it is only closed.
 type Writer struct {
-	log    *Log
-	file   File
-	limit  int64    // how many bytes the file is to take
-	end    Position // after the last frame
-	marked Position // what the last mark says
-	roster rosterKeeper
+	log     *Log
+	file    File
+	limit   int64    // how many bytes the file is to take
+	end     Position // after the last frame
+	written Position // after the last write
+	marked  Position // what the last mark says
+	roster  rosterKeeper
 	// buffer[:filled] are the bytes of the file from start on. Invariant: start is a multiple of blockBytes, and
 	// file.Base + start + filled == end.
 	buffer []byte
@@ -66,8 +67,7 @@ func alignedBuffer(n int) []byte {
 
 // Append adds one write, whose frames all name one partition, and sets their positions. It keeps none of their data.
 func (w *Writer) Append(frames []Frame) error {
-	due, isDue := w.roster.due(w.end)
-	bytes := headerBytes + due.Place().Bytes() // for a mark and a roster
+	bytes := 2 * (headerBytes + w.roster.bytesMax()) // for a mark and a roster, before the write and behind it
 	for i := range frames {
 		bytes += frames[i].Place().Bytes()
 	}
@@ -75,16 +75,15 @@ func (w *Writer) Append(frames []Frame) error {
 		if err := w.roll(); err != nil {
 			return err
 		}
-		isDue = false
 	}
 	if err := w.mark(); err != nil {
 		return err
 	}
-	if isDue {
-		w.roster.written(w.end)
-		if err := w.put(&due, true); err != nil {
+	if at := w.end; w.roster.isDue(at) {
+		if err := w.list(); err != nil {
 			return err
 		}
+		w.roster.forgetOlder(at)
 	}
 	w.roster.add(w.end, frames[0].Partition)
 	for i := range frames {
@@ -92,7 +91,29 @@ func (w *Writer) Append(frames []Frame) error {
 			return err
 		}
 	}
+	w.written = w.end
 	return nil
+}
+
+// list appends a roster, where a write stands in none yet.
+func (w *Writer) list() error {
+	f, ok := w.roster.next()
+	if !ok {
+		return nil
+	}
+	return w.put(&f, true)
+}
+
+// Seal appends a mark and a roster for the last write, where that is synced and has none yet. Until then damage in it
+// passes for a torn tail. It is for a log that gets no more writes for a while; the next one brings a mark by itself.
+func (w *Writer) Seal() error {
+	if w.marked >= w.written || !w.IsSynced(w.written) {
+		return nil
+	}
+	if err := w.mark(); err != nil {
+		return err
+	}
+	return w.list()
 }
 
 // mark says how far the file is synced, where that is news to Scan.
@@ -183,6 +204,9 @@ func (w *Writer) Writes(f File) bool { return w.open != nil && w.file.Base == f.
 
 // roll begins the next file, when all of the present one is durable.
 func (w *Writer) roll() error {
+	if err := w.list(); err != nil {
+		return err
+	}
 	if err := w.Commit(); err != nil {
 		return err
 	}

@@ -1,0 +1,47 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"troupe/partition/consensus"
+	"troupe/partition/kafka"
+)
+
+// A damaged entry of the metadata sets a node's image back to before a recovery. By that image its replica was given
+// up. It is not: it has acknowledged a record that only a node that is down has besides, and must keep that.
+func TestMetadataThatIsCutShortDeletesNothing(t *testing.T) {
+	for others := range 4 { // topics before, so that the entry is not always part of a snapshot
+		calmSeeds(t, simShape{nodes: 4, stepsMax: 2_000_000}, func(t *testing.T, s *simulation) {
+			var recovery consensus.Index
+			x := s.recoverOrders(func() {
+				for i := range others {
+					s.ask(simNewTopic(fmt.Sprint("other-", i), 1, 1))
+				}
+				s.pass(time.Second)
+				held, _ := s.nodes[3].store.Load(kafka.MetadataPartition)
+				recovery = held.Last + 1
+			}, 2, 3, 4)
+			behind, damaged := s.nodes[2], s.nodes[3]
+			behind.crash()
+			s.until("the others miss it", func() bool { return len(x.leader().InSync) == 2 })
+			x.write()
+			damaged.crash()
+			damaged.store.Damage(kafka.MetadataPartition, recovery)
+			damaged.boot()
+			end := s.st.Now().Add(5 * time.Second)
+			s.until("time passes", func() bool {
+				if held, _ := damaged.store.Load(x.number); held.Last == 0 {
+					s.errorf("the replica that is not damaged is deleted")
+				}
+				return s.st.Now().After(end)
+			})
+			behind.boot()
+			s.until("all are in sync", x.inSync)
+			if high := x.highWatermark(); high != 1 {
+				t.Errorf("the high watermark is %d", high)
+			}
+		})
+	}
+}
