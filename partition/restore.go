@@ -16,15 +16,11 @@ const restoreBytes = 4 << 20
 // before that one, and it is incomplete.
 func Restore(o Options, stored *Stored) (*Partition, error) {
 	p := &Partition{o: o, state: newState(), tail: tail{budget: o.Tails}, incomplete: stored.Incomplete}
-	base, err := newest(stored)
+	// A machine reads all entries after its snapshot anyway. So damage in them is met here, where the replica can stand
+	// by. And its checkpoint may be of entries that a recovery has cut off since.
+	base, err := newest(stored, !o.Machine)
 	if err != nil {
 		return nil, fmt.Errorf("restore %s: %w", o.Name, err)
-	}
-	if o.Machine && stored.Checkpoint != nil && hasDamage(&o, stored.Snapshot.Index+1, base.state.applied) {
-		// The machine needs all entries for its rows, also those that the checkpoint has seen.
-		if base, err = newest(&Stored{Snapshot: stored.Snapshot, Last: stored.Last}); err != nil {
-			return nil, fmt.Errorf("restore %s: %w", o.Name, err)
-		}
 	}
 	p.state, p.begins = base.state, base.begins
 	if len(p.state.configuration.Voters) == 0 {
@@ -81,18 +77,6 @@ func Restore(o Options, stored *Stored) (*Partition, error) {
 	return p, nil
 }
 
-// hasDamage tells whether one of the entries from lo to hi, both included, is damaged.
-func hasDamage(o *Options, lo, hi consensus.Index) bool {
-	for lo <= hi {
-		entries, err := o.Read(lo, hi+1, restoreBytes)
-		if err != nil {
-			return errors.As(err, new(*Damage))
-		}
-		lo = entries[len(entries)-1].Index + 1
-	}
-	return false
-}
-
 // IsIncomplete tells whether the replica lacks some of what it has stored, and may have acknowledged. Such a replica
 // must take no part in raft: Survey and Recover are all that it is good for.
 func (p *Partition) IsIncomplete() bool { return p.incomplete }
@@ -108,7 +92,7 @@ type base struct {
 }
 
 // newest decodes the newest state that the store holds. That of a snapshot may be newer than the last checkpoint.
-func newest(stored *Stored) (base, error) {
+func newest(stored *Stored, withCheckpoint bool) (base, error) {
 	b := base{state: newState()}
 	if stored.Snapshot.State != nil {
 		s, terms, err := decode(stored.Snapshot.State)
@@ -121,7 +105,7 @@ func newest(stored *Stored) (base, error) {
 		}
 		b.state, b.terms, b.begins = s, terms, s.begin()
 	}
-	if stored.Checkpoint == nil {
+	if stored.Checkpoint == nil || !withCheckpoint {
 		return b, nil
 	}
 	s, terms, err := decode(stored.Checkpoint)

@@ -34,14 +34,14 @@ const (
 type mending struct {
 	*partition.Damage
 	rounds   int
-	asked    []kafka.BrokerID // in the last round
-	denied   []kafka.BrokerID // that have no copy, or none that the store takes
-	isCopied bool             // the store is writing a copy
+	asked    []kafka.BrokerID        // in the last round
+	denied   map[kafka.BrokerID]bool // that have no copy
+	isCopied bool                    // the store is writing a copy
 }
 
-// isHopeless tells whether all nodes that are there have no copy, or do not answer.
+// isHopeless tells whether all nodes that are there have no copy, or none has given one for long.
 func (m *mending) isHopeless() bool {
-	isOpen := func(node kafka.BrokerID) bool { return !slices.Contains(m.denied, node) }
+	isOpen := func(node kafka.BrokerID) bool { return !m.denied[node] }
 	return !m.isCopied && (m.rounds >= mendRounds || len(m.asked) > 0 && !slices.ContainsFunc(m.asked, isOpen))
 }
 
@@ -52,7 +52,7 @@ func (r *replica) mend(d *partition.Damage) {
 	}
 	level.Warn(r.o.System.Logger()).Log("msg", "an entry is damaged; the other replicas are asked for it",
 		"partition", r.o.Partition.Name, "err", d)
-	r.mending = &mending{Damage: d}
+	r.mending = &mending{Damage: d, denied: map[kafka.BrokerID]bool{}}
 	r.askOthers(r.mending)
 }
 
@@ -107,29 +107,29 @@ func (r *replica) giveEntries(m *messages.ReadEntries) {
 func (r *replica) fetched(answer *messages.Reply) {
 	m, from := r.mending, kafka.BrokerID(answer.Slot)
 	got, ok := answer.Value.(*messages.Entries)
-	if !ok || m == nil || m.isCopied || got.Index != m.Index || slices.Contains(m.denied, from) {
+	if !ok || m == nil || m.isCopied || got.Index != m.Index {
 		return
 	}
 	if len(got.Entries) == 0 {
-		m.denied = append(m.denied, from)
+		m.denied[from] = true
 		return
 	}
-	m.isCopied = true
+	m.isCopied, m.denied[from] = true, false
 	r.o.System.Work(r.self, func() any {
 		err := r.o.Store.Mend(m.Partition, got.Entries)
-		return &actors.Task{Of: r, Do: func() { r.mended(m, from, got.Entries[len(got.Entries)-1].Index, err) }}
+		return &actors.Task{Of: r, Do: func() { r.mended(m, got.Entries[len(got.Entries)-1].Index, err) }}
 	})
 }
 
-// mended goes on when the store has taken a node's copies up to an entry, or has not.
-func (r *replica) mended(m *mending, from kafka.BrokerID, last consensus.Index, err error) {
+// mended goes on when the store has taken copies up to an entry, or has not.
+func (r *replica) mended(m *mending, last consensus.Index, err error) {
 	if r.mending != m {
 		return
 	}
 	if err != nil {
 		level.Error(r.o.System.Logger()).Log("msg", "the copy of a damaged entry can't be stored",
 			"partition", r.o.Partition.Name, "err", err)
-		m.isCopied, m.denied = false, append(m.denied, from)
+		m.isCopied = false
 		return
 	}
 	level.Warn(r.o.System.Logger()).Log("msg", "a damaged entry is mended with the copy of another replica",
@@ -171,7 +171,7 @@ func (r *replica) awaitRenewal() {
 	c, _ := view.Controller()
 	switch {
 	case !isLed || l.Broker == r.o.Broker || r.p.Damage() != nil && r.mending != nil && !r.mending.isHopeless():
-	case r.p.Since() != r.o.Members.Since: // an operator is about to have it go on alone
+	case consensus.Term(l.Epoch) < r.o.Members.Since: // that one was given up: this one may be about to go on alone
 	case r.isMetadata(): // its raft id is that of the folder
 		r.send(r.parent, &messages.Forgotten{Err: errors.New("damage has cut the metadata's log short")})
 	case c.Coordinator != nil && view.Image.Level() >= metadata.MendingLevel:

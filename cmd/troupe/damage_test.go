@@ -150,6 +150,9 @@ func TestDamagedMetadataIsMended(t *testing.T) {
 // The only node whose metadata is damaged waits for an operator, after an orderly end too.
 func TestDamagedMetadataOfTheOnlyNode(t *testing.T) {
 	ctx, c, args := oneNode(t)
+	for i := range 4 { // more entries than a recovery writes
+		c.createOn(ctx, fmt.Sprint("later-", i), []int32{1})
+	}
 	c.servers[0].stop()
 	c.damage(1, []byte("topic/payments"), inRecords)
 	c.servers[0] = begin(t, args...)

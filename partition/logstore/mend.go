@@ -52,7 +52,7 @@ func (s *Store) Mend(p kafka.PartitionNumber, copies []consensus.Entry) error {
 			}
 		}
 		clear(c.damaged)
-		return nil
+		return c.settle(c.dumpBehindDamage()) // nobody reads that frame again
 	})
 }
 

@@ -125,7 +125,6 @@ func TestReindexAfterDamage(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		clean(t, s)
 		s.Close()
 		o.Reindex = true
 		last := consensus.Index(60)
@@ -193,6 +192,25 @@ func TestDamageInTheLastWrite(t *testing.T) {
 		}
 		s.Close()
 	}
+}
+
+// What seals the log of a store that is closed is no write, and its damage costs nothing.
+func TestDamagedSeal(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	s := open(t, roomy(fs))
+	writeBatches(t, s, 4, 1, 5, 1000)
+	end := s.index.appliedUpto()
+	file, _ := s.records.FileOf(end)
+	s.Close()
+	s = open(t, roomy(fs))
+	defer s.Close()
+	writeBatches(t, s, 2, 1, 5, 1000)
+	fs = fs.CrashClone(vfs.CrashCloneCfg{})
+	overwrite(t, fs, s.path(recordsDir, file.Name()), int64(end-file.Base)+56) // in the roster behind the mark
+	next := open(t, roomy(fs))
+	defer next.Close()
+	expectLog(t, next, 2, 5, false)
+	expectLog(t, next, 4, 5, false)
 }
 
 // The cleaner tells of the damage that it meets, and frees the file once that is mended.

@@ -220,7 +220,7 @@ func (s *Store) closeFiles() error {
 	var errs []error
 	if s.writer != nil {
 		if s.Err() == nil {
-			errs = append(errs, s.writer.Seal(), s.writer.Commit())
+			errs = append(errs, s.sealAtClose())
 		}
 		errs = append(errs, s.save(), s.writer.Close(), s.cleaner.close())
 	}
@@ -231,6 +231,18 @@ func (s *Store) closeFiles() error {
 		errs = append(errs, s.lock.Close())
 	}
 	return errors.Join(errs...)
+}
+
+// sealAtClose seals the log, and has the index count the seal as applied: the next start need not read it.
+func (s *Store) sealAtClose() error {
+	end := s.writer.End()
+	if err := cmp.Or(s.writer.Seal(), s.writer.Commit()); err != nil {
+		return err
+	}
+	if s.writer.End() != end {
+		s.index.applied = s.writer.End()
+	}
+	return nil
 }
 
 // dieOf ends the store where there is an error.

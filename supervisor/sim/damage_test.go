@@ -45,3 +45,26 @@ func TestMetadataThatIsCutShortDeletesNothing(t *testing.T) {
 		})
 	}
 }
+
+// The replica that has gone on alone loses that write to damage, long after others were made from it. It is made anew
+// from them, and does not wait to go on alone once more.
+func TestSurvivorLosesTheWriteOfItsRecovery(t *testing.T) {
+	s := newCalm(t, 1, simShape{nodes: 4, stepsMax: 1_000_000})
+	var last consensus.Index
+	x := s.recoverOrders(func() {
+		s.pass(time.Second)
+		held, _ := s.nodes[1].store.Load(numbersOf(s.nodes[1])[0])
+		last = held.Last
+	}, 2, 3, 4)
+	x.write()
+	damaged := x.survivor
+	x.survivor = s.nodes[2] // whose view is looked at
+	damaged.crash()
+	damaged.store.LoseWrites(x.number, last)
+	if held, _ := damaged.store.Load(x.number); held.Hard.Since != 0 {
+		t.Fatalf("it still knows of the recovery: %+v", held)
+	}
+	s.until("the others miss it", func() bool { return len(x.leader().InSync) == 2 })
+	damaged.boot()
+	s.until("all are in sync", x.inSync)
+}

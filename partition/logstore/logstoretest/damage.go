@@ -25,9 +25,25 @@ func (m *Memory) LoseWrites(p kafka.PartitionNumber, last consensus.Index) {
 	m.recent = slices.DeleteFunc(m.recent, func(c checkpoint) bool { return c.partition == p })
 	m.change(p, func(d *rows) {
 		last = min(max(last, d.lastAtSnapshot), d.last())
+		for n := len(d.hards); n > 0 && d.hards[n-1].last > last; n-- {
+			d.hard, d.hards = d.hards[n-1].before, d.hards[:n-1]
+		}
 		d.entries, d.hard.Commit = d.entries[:last-d.snapshot.Index], min(d.hard.Commit, last)
 		d.incomplete = true
 	})
+}
+
+// A hardChange is a write that has changed more of the hard state than its commit index.
+type hardChange struct {
+	before partition.HardStateOf
+	last   consensus.Index // of the log with that write
+}
+
+// noteHard is called when a write has been applied to everything but the hard state.
+func (d *rows) noteHard(next consensus.HardState) {
+	if next.Commit = d.hard.Commit; next != d.hard.HardState {
+		d.hards = append(slices.Clip(d.hards), hardChange{d.hard, d.last()})
+	}
 }
 
 func (d *rows) last() consensus.Index { return d.snapshot.Index + consensus.Index(len(d.entries)) }
