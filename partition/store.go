@@ -93,6 +93,8 @@ type Damage struct {
 	// Index and Term name the entry on all replicas. The store keeps them apart from its bytes.
 	Index consensus.Index
 	Term  consensus.Term
+	// Next is the offset after the entry's records; 0 where it is no batch.
+	Next kafka.Offset
 	// Batch is the entry where it is a batch of which only the records are damaged, and else nil. Its header is whole.
 	Batch record.Batch
 	Err   error // says where the entry lies
@@ -100,7 +102,11 @@ type Damage struct {
 
 // Error names the entry and its place.
 func (d *Damage) Error() string {
-	return fmt.Sprintf("entry %d of partition %d: %v", d.Index, d.Partition, d.Err)
+	what := fmt.Sprintf("entry %d of partition number %d", d.Index, d.Partition)
+	if d.Next > 0 {
+		what += fmt.Sprintf(", after which records go on at offset %d", d.Next)
+	}
+	return fmt.Sprintf("%s: %v", what, d.Err)
 }
 
 // Unwrap returns Err.

@@ -8,6 +8,7 @@ import (
 	"troupe/actors/link"
 	"troupe/actors/topology"
 	"troupe/partition/kafka"
+	"troupe/partition/logstore"
 )
 
 // clusterMetrics count what is not as it should be, as this node sees it.
@@ -85,5 +86,25 @@ func diskGauges(disk func() (free int64, full bool)) []prometheus.Collector {
 				}
 				return 0
 			}),
+	}
+}
+
+// storeMetrics show how cleaning goes, and whether data is damaged.
+func storeMetrics(stats func() logstore.Stats) []prometheus.Collector {
+	counter := func(name, help string, value func() int64) prometheus.Collector {
+		return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help},
+			func() float64 { return float64(value()) })
+	}
+	return []prometheus.Collector{
+		gauge("troupe_log_live_bytes", "Bytes that are needed in the record log's files, without the newest one.",
+			func() float64 { return float64(stats().LiveBytes) }),
+		gauge("troupe_log_waste_bytes", "Bytes that are not needed any more in these files.",
+			func() float64 { return float64(stats().WasteBytes) }),
+		counter("troupe_log_copied_bytes_total", "Bytes that were copied within the record log, mostly to free files.",
+			func() int64 { return stats().CopiedBytes }),
+		counter("troupe_log_damaged_reads_total", "Reads of the record log that have met a damaged entry.",
+			func() int64 { return stats().DamagedReads }),
+		counter("troupe_log_mends_total", "How often damaged entries were replaced by the copies of another replica.",
+			func() int64 { return stats().Mends }),
 	}
 }

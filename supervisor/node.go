@@ -212,6 +212,7 @@ func (n *Node) openStore(fs vfs.FS, lost error) (err error) {
 		n.store.BeginAnew(errors.Is(lost, cluster.ErrOlderCopy), loss.recovered)
 	}
 	n.metrics.registry.MustRegister(diskGauges(n.store.Disk)...)
+	n.metrics.registry.MustRegister(storeMetrics(n.store.Stats)...)
 	return nil
 }
 

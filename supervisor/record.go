@@ -13,7 +13,7 @@
 //	partition            Partition.append       checks the producer, stamps offset and epoch, proposes to raft
 //	partition            Partition.Ready        collects what has come of a burst of questions: writes and messages
 //	actors/replica       replica.turn           hands the writes to the store, and the messages to the links
-//	partition/logstore » Store.commit           one write to the record log, for all partitions that have something
+//	partition/logstore » Store.writeGroups      one write to the record log, for all partitions that have something
 //	partition/logstore » Store.finish           syncs, notes in the index where the entry lies, and tells the replica
 //	actors/replica     » replica.written        tells raft, which commits the entry once a majority has it
 //	partition            Partition.apply        moves the high watermark; fetches that wait are answered

@@ -22,6 +22,9 @@ func (r *replica) serve(message any) {
 		}
 	case *messages.Configure:
 		r.p.Configure(m.Config)
+		if len(r.peers.seen.FullDisks()) > 0 { // somebody may have shortened the retention for that
+			r.deleteOld()
+		}
 	case *messages.Step:
 		r.step(m)
 	case *messages.Rest:

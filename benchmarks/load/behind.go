@@ -57,7 +57,8 @@ func catchUpWith(c *cluster.Cluster, topic string, isEarly bool, write func() er
 	if !isEarly {
 		<-written
 	}
-	var read atomic.Int64
+	const earlyBytesMax = 300 * mb // where writing takes long, the consumer would not fall behind
+	var early, read atomic.Int64
 	err := consume(c, topic, behindRecords, func(bytes int) {
 		select {
 		case <-written:
@@ -65,9 +66,13 @@ func catchUpWith(c *cluster.Cluster, topic string, isEarly bool, write func() er
 			return
 		default:
 		}
+		var next <-chan time.Time
+		if early.Add(int64(bytes)) < earlyBytesMax {
+			next = time.After(500 * time.Millisecond)
+		}
 		select {
 		case <-written:
-		case <-time.After(500 * time.Millisecond):
+		case <-next:
 		}
 	})
 	<-written

@@ -30,6 +30,7 @@ type consuming struct {
 	timeout                              time.Duration
 	there                                int32           // how many partitions the topic has
 	assigned                             context.Context // is done once the group has first said what to read
+	unread                               []int32         // see noteUnread
 }
 
 // numbered is where to begin as a number; -1 where it is none.
@@ -77,7 +78,7 @@ where it stopped.`,
 		if err := b.admin(ctx, func(a *kadm.Client) error { return q.isThere(ctx, a) }); err != nil {
 			return err
 		}
-		client, err := b.connect(ctx, append(o, kgo.FetchMaxWait(fetchWait))...)
+		client, err := b.connect(ctx, append(o, kgo.FetchMaxWait(fetchWait), kgo.KeepRetryableFetchErrors())...)
 		if err != nil {
 			return err
 		}
@@ -226,8 +227,31 @@ func (q *consuming) poll(ctx context.Context, client *kgo.Client, records int) (
 		defer silence.Stop()
 		defer q.onceAssigned(func() { silence.Reset(q.timeout) })()
 	}
-	fetches = client.PollRecords(ctx, records)
-	return fetches, ctx.Err() != nil && fetches.NumRecords() == 0
+	for {
+		fetches = client.PollRecords(ctx, records)
+		q.noteUnread(fetches)
+		isNews := func(e kgo.FetchError) bool { return !isAskedAgain(e) }
+		if fetches.NumRecords() > 0 || ctx.Err() != nil || slices.ContainsFunc(fetches.Errors(), isNews) {
+			return fetches, ctx.Err() != nil && fetches.NumRecords() == 0
+		}
+	}
+}
+
+// isAskedAgain tells whether a partition's error is one that passes, such as that of a leader that has moved. A broker
+// says CORRUPT_MESSAGE only of what no replica can mend.
+func isAskedAgain(e kgo.FetchError) bool {
+	refused, ok := e.Err.(*kerr.Error) //nolint:errorlint // errors of the group wrap theirs
+	return ok && refused.Retriable && refused != kerr.CorruptMessage
+}
+
+// noteUnread keeps which partitions could not be read from their leader's disk, and have given no record since.
+func (q *consuming) noteUnread(fetches kgo.Fetches) {
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		q.unread = slices.DeleteFunc(q.unread, func(other int32) bool { return other == p.Partition })
+		if errors.Is(p.Err, kerr.KafkaStorageError) {
+			q.unread = append(q.unread, p.Partition)
+		}
+	})
 }
 
 // onceAssigned calls f when it is known what to read, unless stop is called before.
@@ -276,7 +300,10 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 	for left := cmp.Or(q.count, math.MaxInt); left > 0; {
 		fetches, over := q.poll(reading, client, min(left, 10_000))
 		for _, e := range fetches.Errors() {
-			if !over && !q.joinsAgain(e.Err) {
+			if errors.Is(e.Err, kerr.CorruptMessage) {
+				return q.errUnread(e.Partition)
+			}
+			if !over && !isAskedAgain(e) && !q.joinsAgain(e.Err) {
 				return refusal("topic "+e.Topic, e.Err, "")
 			}
 		}
@@ -344,6 +371,9 @@ func (q *consuming) isRead(ctx context.Context, client *kgo.Client) error {
 		return fmt.Errorf("group %s has not said within %s what to read; see 'troupe group describe %s'",
 			q.group, joinWithin, q.group)
 	}
+	if len(q.unread) > 0 {
+		return q.errUnread(q.unread[0])
+	}
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()
 	t, err := lookUp(ctx, kadm.NewClient(client), q.topic)
@@ -365,6 +395,11 @@ func (q *consuming) isRead(ctx context.Context, client *kgo.Client) error {
 		}
 	}
 	return nil
+}
+
+func (q *consuming) errUnread(partition int32) error {
+	return fmt.Errorf("the next records of %s-%d are damaged, or can't be read; its leader's log says at which offset "+
+		"to go on, and 'troupe manual failures' what else to do", q.topic, partition)
 }
 
 func (b *broker) printRecord(w *bufio.Writer, r *kgo.Record, q consuming) error {

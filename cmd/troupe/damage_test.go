@@ -183,6 +183,14 @@ func TestDamagedRecordOfTheOnlyReplica(t *testing.T) {
 	c.servers[0].kill()
 	c.damage(1, markOf("orders", 10), inRecords)
 	c.servers[0] = launch(t, args...)
+	code, out, stderr := troupe(t, "", "consume", "orders", "--from-beginning", "--timeout", "30s", "-b", c.kafka[0])
+	if code != exitFailed || strings.Count(out, "\n") != 10 || !strings.Contains(stderr, "orders-0 are damaged") {
+		t.Errorf("consume ends with %d: %s%s", code, out, stderr)
+	}
+	c.servers[0].awaitLog(ctx, "partition=orders-0", "records go on at offset 11")
+	if n := c.servers[0].metric(t, "troupe_log_damaged_reads_total"); n == 0 {
+		t.Error("the metrics know of no damage")
+	}
 	client := c.client()
 	id, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client)
 	if err != nil {

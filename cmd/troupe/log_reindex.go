@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/go-kit/log"
 	"github.com/go-kit/log/level"
@@ -45,8 +46,13 @@ recover.`,
 }
 
 func reindex(c *console, data string, acceptLoss bool) error {
-	if _, err := os.Stat(data); err != nil { // the store would make it
+	records, err := os.Stat(filepath.Join(data, "records")) // the store would make it
+	if err != nil {
 		return fmt.Errorf("%w; name the node's data folder with --data", err)
+	}
+	if !isOwner(records) {
+		return fmt.Errorf("%s belongs to another user, whose node could not open the new index; run this as that user",
+			data)
 	}
 	fmt.Fprintf(c.err, "reading the record log in %s\n", data)
 	store, err := logstore.Open(logstore.Options{

@@ -147,14 +147,18 @@ func describeLost(l *cluster.LostPartition) string {
 	switch {
 	case l.Empty:
 		words += "  kept: nothing, this node has nothing of it; name it or its topic to recover it\n"
-	case l.LogStart == l.LogEnd:
+	case l.LogStart == l.LogEnd, l.Incomplete: // whose commit index is one of long ago
 		words += fmt.Sprintf("  kept: %s\n", recordsOf(l.Partition, l.LogStart, l.LogEnd))
 	default:
 		words += fmt.Sprintf("  kept: %s, %d known to be committed\n", recordsOf(l.Partition, l.LogStart, l.LogEnd),
 			l.HighWatermark-l.LogStart)
 	}
 	if l.Incomplete {
-		words += "  given up: all later records on this node, which begin with damaged data\n"
+		words += "  given up: all later records on this node, which begin with damaged data;\n" +
+			"    copy the data folder first\n"
+	}
+	if l.Incomplete && isOwn(l.Partition) {
+		words += "    these records are topics that were made or changed, or offsets of groups\n"
 	}
 	if l.GivenUp {
 		words += "  another replica went on without this one; name it or its topic to recover it\n"

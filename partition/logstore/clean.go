@@ -136,7 +136,11 @@ func (c *cleaner) freeFiles(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	victims, isOver := chooseVictims(c.files(), share)
+	files := c.files()
+	live, waste := sum(files)
+	c.store.counters.liveBytes.Store(live)
+	c.store.counters.wasteBytes.Store(waste)
+	victims, isOver := chooseVictims(files, share)
 	if victims, err = c.keepForDump(victims, isOver || share < wasteAlways); err != nil {
 		return err
 	}

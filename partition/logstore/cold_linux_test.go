@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
 
+	"troupe/partition/consensus"
 	"troupe/partition/kafka"
 )
 
@@ -99,7 +100,7 @@ func (f directFile) WriteAt(b []byte, at int64) (int, error) {
 	return f.File.WriteAt(b, at)
 }
 
-// The file after a read near the end of the log goes through the page cache, and no other one.
+// The eight files after a read near the end of the log go through the page cache, and no others.
 func TestPageCacheFileByFile(t *testing.T) {
 	fs := directFS{vfs.Default, &sync.Map{}}
 	s := open(t, in(t.TempDir(), fs))
@@ -118,10 +119,12 @@ func TestPageCacheFileByFile(t *testing.T) {
 		t.Error("the page cache is filled for a reader that is far behind")
 	}
 	expectBatches(t, s, 1, 18, 19)
-	if writeBatches(t, s, 1, 22, 22, bytes); isNewestDirect() {
-		t.Error("a reader near the end gets the next file from the disk")
+	for i := consensus.Index(22); i < 30; i++ {
+		if writeBatches(t, s, 1, i, i, bytes); isNewestDirect() {
+			t.Errorf("a reader near the end gets entry %d from the disk", i)
+		}
 	}
-	if writeBatches(t, s, 1, 23, 23, bytes); !isNewestDirect() {
+	if writeBatches(t, s, 1, 30, 30, bytes); !isNewestDirect() {
 		t.Error("the page cache is filled though nobody reads any more")
 	}
 }

@@ -101,6 +101,7 @@ func (c *cleaner) put(frames []recordlog.Frame, was recordlog.Position, generati
 		r.entries = append(r.entries, locate(&frames[i]))
 	}
 	c.unpaced += r.bytes()
+	c.store.counters.copiedBytes.Add(r.bytes())
 	c.moves = append(c.moves, recordlog.Frame{
 		Kind: recordlog.Moved, Partition: r.partition, Index: uint64(r.last()), Commit: uint64(was), Data: r.encode(),
 	})

@@ -15,6 +15,7 @@ func (s *Store) WatchDamage(tell func(*partition.Damage)) { s.onDamage.Store(&te
 
 // noteDamage is told of a damaged entry, and where that lies.
 func (s *Store) noteDamage(d *partition.Damage, at recordlog.Position) {
+	s.counters.damagedReads.Add(1)
 	if at.Generation() == 0 && at > recordlog.Position(s.cleaner.damagedAt.Load()) {
 		s.cleaner.damagedAt.Store(uint64(at))
 	}
@@ -52,6 +53,7 @@ func (s *Store) Mend(p kafka.PartitionNumber, copies []consensus.Entry) error {
 			}
 		}
 		clear(c.damaged)
+		s.counters.mends.Add(1)
 		return c.settle(c.dumpBehindDamage()) // nobody reads that frame again
 	})
 }

@@ -232,6 +232,7 @@ type history struct {
 	inWrites, elsewhere float64
 	hasOld              bool // the folder was of an earlier format, so that its index may not be made anew
 	crashes, copies     int
+	staysUp             bool // it never goes on with what a crash has left
 }
 
 // start opens the store on what a crash has left. It returns the crashes of that start.
@@ -273,7 +274,7 @@ func (h *history) do(what string, after model, share float64, operation func() e
 		}
 		s, disk, is, again := h.start(crashes[i], inStart, !h.hasOld && h.r.IntN(4) == 0)
 		crashes, h.crashes = append(crashes, again...), h.crashes+1
-		if h.r.IntN(20) == 0 {
+		if !h.staysUp && h.r.IntN(20) == 0 {
 			s, h.store, h.disk, h.model = h.store, s, disk, is
 		}
 		if err := s.Close(); err != nil {
@@ -354,7 +355,7 @@ func TestCrashAtEveryWriteOfCleaning(t *testing.T) {
 // The same for files that are sorted, and whose space is then used again.
 func TestCrashAtEveryWriteOfSorting(t *testing.T) {
 	const partitions = 40
-	h := &history{t: t, r: rand.New(rand.NewPCG(1, 0))}
+	h := &history{t: t, r: rand.New(rand.NewPCG(1, 0)), staysUp: true}
 	h.store, h.disk, h.model, _ = h.start(crash{disk: vfs.NewCrashableMem(), before: model{}, after: model{}}, 0, false)
 	defer func() { h.store.Close() }()
 	writeRound := func(share float64, bytes int) {

@@ -25,7 +25,7 @@ func (s *Store) recover() error {
 			return fmt.Errorf("its index can't be made anew: %w", err)
 		}
 	}
-	if err := s.loadIndex(); (isDamage(err) || errors.Is(err, fs.ErrNotExist)) && s.cleaner.dump.exists() {
+	if err := s.loadIndex(); isOfNoIndex(err) && s.cleaner.dump.exists() {
 		return fmt.Errorf("%s: %w", s.adviseReindex(), err)
 	} else if err != nil {
 		return err
@@ -44,6 +44,11 @@ func (s *Store) recover() error {
 	}
 	s.writer, err = s.records.Resume(end)
 	return err
+}
+
+// isOfNoIndex tells whether an error is about an index that is damaged, or lacks a file.
+func isOfNoIndex(err error) bool {
+	return isDamage(err) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, pebble.ErrDBNotPristine)
 }
 
 // ensureDump writes a dump where there is none, and where a partition has become incomplete since. No replay may meet
@@ -109,6 +114,8 @@ func (s *Store) format() error {
 	case s.isOfAnotherNode(&id) && (id.Replica != 0 || id.Format == 1): // a start by mistake leaves the format as it is
 		return s.errOtherNode(&id)
 	default:
+		level.Warn(s.o.Logger).Log("msg", "the data folder gets a new format, which earlier versions do not read",
+			"from", id.Format, "to", Format)
 		if err := s.upgrade(b, &id); err != nil {
 			return fmt.Errorf("read it in format %d: %w", id.Format, err)
 		}
@@ -121,7 +128,7 @@ func (s *Store) format() error {
 // which is there only once it is whole.
 func (s *Store) reindex() error {
 	if !s.cleaner.dump.exists() {
-		return fmt.Errorf("%s is missing or damaged", s.dumpFile())
+		return fmt.Errorf("%s is missing or damaged; a folder of an earlier version has none yet", s.dumpFile())
 	}
 	level.Warn(s.o.Logger).Log("msg", "the index is made anew from the record log", "dir", s.o.Dir)
 	x, err := s.openIndex(newIndexDir)
@@ -156,8 +163,13 @@ func (s *Store) rebuild(x *index) error {
 	if err := x.load(); err != nil {
 		return err
 	}
-	if _, err := x.replay(s.o.Logger, s.o.AcceptLoss); err != nil {
+	end, err := x.replay(s.o.Logger, s.o.AcceptLoss)
+	if err != nil {
 		return err
+	}
+	if known := s.knownEnd(); end < known && !s.o.AcceptLoss {
+		return fmt.Errorf("files are missing in %s: the log ends at position %x, and had reached %x: %w",
+			s.path(recordsDir), uint64(end), uint64(known), errLoss)
 	}
 	if old := x.partitions((*partitionLog).hasOld); len(old) > 0 {
 		return fmt.Errorf("records of %d partitions are not in the record log yet: an earlier version has written "+
@@ -167,4 +179,17 @@ func (s *Store) rebuild(x *index) error {
 		return err
 	}
 	return x.sync()
+}
+
+// knownEnd returns up to where the index that is there has saved the log; 0 where it can't say.
+func (s *Store) knownEnd() recordlog.Position {
+	o := s.indexOptions()
+	o.ReadOnly = true
+	db, err := pebble.Open(s.path(indexDir), o)
+	if err != nil {
+		return 0
+	}
+	defer db.Close()
+	saved, _ := savedPosition(db)
+	return saved
 }

@@ -220,3 +220,22 @@ func TestWriteMeetsADamagedRow(t *testing.T) {
 	defer s.Close()
 	expectBatches(t, s, 1, 1, 3)
 }
+
+// The files of the records are deleted under a store. It dies, and no index is made anew that has nothing.
+func TestRecordFilesAreDeleted(t *testing.T) {
+	fs := vfs.NewMem()
+	o := roomy(fs)
+	s := open(t, o)
+	writeBatches(t, s, 4, 1, 3, 1000)
+	if err := errors.Join(s.save(), fs.Remove(recordFiles(t, fs)[0])); err != nil {
+		t.Fatal(err)
+	}
+	if s.findFolder(); s.Err() == nil {
+		t.Error("the store goes on")
+	}
+	s.Close()
+	o.Reindex = true
+	if _, err := Open(o); !errors.Is(err, errLoss) {
+		t.Errorf("the index is made anew with %v", err)
+	}
+}

@@ -12,8 +12,9 @@ import (
 	"troupe/partition/logstore/recordlog"
 )
 
-var errLoss = errors.New("a write is lost, and with it all later ones of its partition; " +
-	"`troupe log reindex --accept-data-loss` goes on without them")
+var errLoss = errors.New("a write is lost, and with it all later ones of its partition. " +
+	"Where the node starts with the index that is there, keep that; " +
+	"otherwise `troupe log reindex --accept-data-loss` goes on without them")
 
 // replay applies the writes that the rows lack, and returns where the record log ends. A write that is lost is an
 // error, unless that is accepted.

@@ -71,6 +71,7 @@ type Store struct {
 	isOlder     bool       // this process has proved that the folder is an older copy (NoteOlderCopy)
 	process     uint32     // random, in the marks that the folder gets from this process
 
+	counters counters
 	onDamage atomic.Pointer[func(*partition.Damage)]
 
 	queue    queue

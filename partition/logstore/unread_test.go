@@ -92,7 +92,7 @@ func TestDamagedDataIsNotTheEnd(t *testing.T) {
 	defer s.Close()
 	for range 2 {
 		if _, err := s.Read(1, 0, 20, 1<<20, true, nil); !errors.Is(err, ErrDamaged) ||
-			!strings.Contains(err.Error(), "of partition 1: data/records/0000000000000008-") {
+			!strings.Contains(err.Error(), "go on at offset 1: data/records/0000000000000008-") {
 			t.Errorf("damaged data is read with %v", err)
 		}
 	}

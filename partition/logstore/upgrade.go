@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/go-kit/log/level"
 
 	"troupe/partition"
 	"troupe/partition/consensus"
@@ -124,7 +125,8 @@ func (c *cleaner) moveOld(ctx context.Context) error {
 	}
 	var damage error
 	bytes := filesAtOnce * c.store.room.file
-	for _, p := range c.store.index.partitions((*partitionLog).hasOld) {
+	moving := c.store.index.partitions((*partitionLog).hasOld)
+	for _, p := range moving {
 		err := c.moveOldOf(ctx, p, &bytes)
 		if isDamage(err) {
 			damage, err = err, c.commitMoves()
@@ -138,6 +140,9 @@ func (c *cleaner) moveOld(ctx context.Context) error {
 	}
 	if err := c.deleteOld(ctx); err != nil {
 		return err
+	}
+	if len(moving) > 0 && len(c.store.index.partitions((*partitionLog).hasOld)) == 0 {
+		level.Info(c.store.o.Logger).Log("msg", "all records of an earlier version are moved to the record log")
 	}
 	return damage
 }

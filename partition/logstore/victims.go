@@ -19,6 +19,13 @@ func (u usage) waste() int64 { return u.Bytes - u.live }
 
 func (u usage) wasteShare() float64 { return float64(u.waste()) / float64(max(1, u.Bytes)) }
 
+func sum(files []usage) (live, waste int64) {
+	for _, f := range files {
+		live, waste = live+f.live, waste+f.waste()
+	}
+	return live, waste
+}
+
 // The share of a file that has to be waste for it to be cleaned, whatever the other files are like.
 const (
 	// wasteAlways is for what a few rows of the metadata or of groups keep from being freed.
@@ -39,10 +46,7 @@ const (
 // chooseVictims returns the files that are to be cleaned, in the order in which that pays best: those with a share of
 // waste, and as many more as it takes to bring the waste of all within its bound. isOver tells that it was not.
 func chooseVictims(files []usage, share float64) (victims []usage, isOver bool) {
-	var live, waste int64
-	for _, f := range files {
-		live, waste = live+f.live, waste+f.waste()
-	}
+	live, waste := sum(files)
 	isOver = waste*liveOfWaste > live
 	files = slices.SortedStableFunc(slices.Values(files),
 		func(a, b usage) int { return cmp.Compare(b.wasteShare(), a.wasteShare()) })

@@ -157,7 +157,8 @@ func (v *view) read(dst []byte, s *selection) ([]byte, []recordlog.Frame) {
 	}
 	if errors.Is(err, ErrDamaged) {
 		i := s.indexes[len(frames)]
-		v.damage = &partition.Damage{Partition: v.partition, Index: i, Term: v.locate(i).term, Err: err}
+		at := v.locate(i)
+		v.damage = &partition.Damage{Partition: v.partition, Index: i, Term: at.term, Next: at.next, Err: err}
 		if records, ok := errors.AsType[*recordlog.RecordsError](err); ok {
 			v.damage.Batch = records.Batch
 		}

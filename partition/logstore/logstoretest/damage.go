@@ -89,6 +89,9 @@ func (m *Memory) check(p kafka.PartitionNumber, e consensus.Entry) error {
 		return nil
 	}
 	d := &partition.Damage{Partition: p, Index: e.Index, Term: e.Term, Err: errSimulatedDamage}
+	if e.Kind == consensus.Batch {
+		d.Next = record.Batch(e.Data).NextOffset()
+	}
 	if e.Kind == consensus.Batch && e.Index%2 == 0 {
 		d.Batch = make(record.Batch, len(e.Data))
 		copy(d.Batch, e.Data[:record.HeaderSize])
@@ -144,7 +147,7 @@ func expectDamage(t *testing.T, err error) {
 	t.Helper()
 	var d *partition.Damage
 	if !errors.As(err, &d) || d.Partition != p || d.Index != 70 || d.Term != 2 ||
-		d.Batch == nil || d.Batch.NextOffset() != 70 {
+		d.Next != 70 || d.Batch == nil || d.Batch.NextOffset() != 70 {
 		t.Fatalf("%v, want the damage of entry 70 in term 2", err)
 	}
 }

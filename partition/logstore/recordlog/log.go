@@ -55,8 +55,8 @@ type spare struct {
 
 // A Log is the files in one folder. Its methods may be called from any goroutine.
 type Log struct {
-	o          Options
-	isFollowed atomic.Bool // a reader was near the end since the newest file began
+	o       Options
+	toCache atomic.Int32 // how many more files are written through the page cache; see NoteReader
 
 	filling sync.Mutex // held while a spare is filled or taken, and before mu
 	zeros   []byte
@@ -127,6 +127,19 @@ func (l *Log) FileOf(p Position) (f File, next Position) {
 		f = l.files[n-1]
 	}
 	return f, next
+}
+
+// FindNewest looks whether the newest file of generation 0 is still in the folder, where there is one.
+func (l *Log) FindNewest() error {
+	f, _ := l.FileOf(origin(1))
+	if f.Base == 0 {
+		return nil
+	}
+	_, err := l.o.FS.Stat(l.path(f.Name()))
+	if newest, _ := l.FileOf(origin(1)); newest.Base != f.Base { // it may have been freed since
+		return nil
+	}
+	return err
 }
 
 // resize notes how large a file is by now.
@@ -231,7 +244,9 @@ func (l *Log) begin(base Position) (f File, to vfs.File, limit int64, err error)
 	if err := SyncDir(l.o.FS, l.o.Dir); err != nil {
 		return f, nil, 0, errors.Join(err, to.Close())
 	}
-	if base.Generation() > 0 || !l.isFollowed.Swap(false) {
+	if base.Generation() == 0 && l.toCache.Load() > 0 {
+		l.toCache.Add(-1)
+	} else {
 		bypassPageCache(to)
 	}
 	return f, to, limit, nil

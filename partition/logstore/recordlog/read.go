@@ -166,12 +166,12 @@ func (r *reader) prefetch(from, to Position) {
 const nearFiles = 8
 
 // NoteReader says that somebody has come to a position, and reads on from there. Where that is near the end of the log,
-// the next file is written through the page cache: the reader will want it soon, and need not get it from the disk that
-// is being written.
+// the next files are written through the page cache: the reader will want them soon, and need not get them from the
+// disk that is being written. One file would not do, since a slow reader may come back only after several.
 func (l *Log) NoteReader(at Position) {
 	newest, _ := l.FileOf(origin(1))
 	if at != 0 && at.Generation() == 0 && at+Position(nearFiles*l.o.FileBytes) >= newest.Base {
-		l.isFollowed.Store(true)
+		l.toCache.Store(nearFiles)
 	}
 }
 
