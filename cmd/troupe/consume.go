@@ -227,15 +227,33 @@ func (q *consuming) poll(ctx context.Context, client *kgo.Client, records int) (
 		defer silence.Stop()
 		defer q.onceAssigned(func() { silence.Reset(q.timeout) })()
 	}
-	for {
+	for unknown := 0; ; {
 		fetches = client.PollRecords(ctx, records)
 		q.noteUnread(fetches)
+		if slices.ContainsFunc(fetches.Errors(), isOfUnknownTopic) {
+			unknown++
+		}
 		isNews := func(e kgo.FetchError) bool { return !isAskedAgain(e) }
-		if fetches.NumRecords() > 0 || ctx.Err() != nil || slices.ContainsFunc(fetches.Errors(), isNews) {
+		switch {
+		case fetches.NumRecords() > 0 || ctx.Err() != nil || slices.ContainsFunc(fetches.Errors(), isNews):
 			return fetches, ctx.Err() != nil && fetches.NumRecords() == 0
+		case unknown > unknownMax:
+			return kgo.NewErrFetch(fmt.Errorf("it is deleted: %w", kerr.UnknownTopicID)), false
+		}
+		select { // the client makes no pause after errors that it hands out
+		case <-ctx.Done():
+		case <-time.After(askAgainAfter):
 		}
 	}
 }
+
+const (
+	askAgainAfter = 250 * time.Millisecond
+	// unknownMax is how often brokers may not know the topic, as where it is new, before it counts as deleted.
+	unknownMax = 8
+)
+
+func isOfUnknownTopic(e kgo.FetchError) bool { return errors.Is(e.Err, kerr.UnknownTopicID) }
 
 // isAskedAgain tells whether a partition's error is one that passes, such as that of a leader that has moved. A broker
 // says CORRUPT_MESSAGE only of what no replica can mend.
@@ -299,12 +317,12 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 	go q.watchLeaders(reading, client, b.lookout)
 	for left := cmp.Or(q.count, math.MaxInt); left > 0; {
 		fetches, over := q.poll(reading, client, min(left, 10_000))
+		var damage error // what other partitions have given is printed first
 		for _, e := range fetches.Errors() {
 			if errors.Is(e.Err, kerr.CorruptMessage) {
-				return q.errUnread(e.Partition)
-			}
-			if !over && !isAskedAgain(e) && !q.joinsAgain(e.Err) {
-				return refusal("topic "+e.Topic, e.Err, "")
+				damage = q.errUnread(e.Partition)
+			} else if !over && !isAskedAgain(e) && !q.joinsAgain(e.Err) {
+				return refusal("topic "+q.topic, e.Err, "")
 			}
 		}
 		for _, r := range fetches.Records() {
@@ -327,6 +345,8 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 		switch {
 		case ctx.Err() != nil:
 			return nil
+		case damage != nil:
+			return damage
 		case over:
 			return q.isRead(ctx, client)
 		}

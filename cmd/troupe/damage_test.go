@@ -253,3 +253,27 @@ func TestOnlyReplicaIsIncomplete(t *testing.T) {
 		})
 	}
 }
+
+// A consumer that waits out errors does not wait for a topic that is deleted.
+func TestConsumeEndsWithItsTopic(t *testing.T) {
+	ctx, c, _ := oneNode(t)
+	ended := make(chan string, 1)
+	go func() {
+		code, _, stderr := troupe(t, "", "consume", "orders", "--from-beginning", "-b", c.kafka[0])
+		ended <- fmt.Sprint(code, " ", stderr)
+	}()
+	c.until(ctx, "it does not fetch", func() bool {
+		return strings.Contains(c.servers[0].get(t, "/metrics"), `troupe_requests_total{api="Fetch"`)
+	})
+	if code, _, stderr := troupe(t, "", "topic", "delete", "orders", "-b", c.kafka[0]); code != exitOK {
+		t.Fatal(stderr)
+	}
+	select {
+	case said := <-ended:
+		if !strings.HasPrefix(said, fmt.Sprint(exitFailed, " ")) || !strings.Contains(said, "orders") {
+			t.Errorf("it ends with %s", said)
+		}
+	case <-ctx.Done():
+		t.Fatal("it goes on")
+	}
+}

@@ -124,7 +124,7 @@ const savedAtOnce = 128
 func (x *index) save() error {
 	x.mu.Lock()
 	upto, numbers := x.applied, x.where(func(l *partitionLog) bool { return l.isDirty || l.isEmpty() })
-	isSaved := upto == x.saved
+	isSaved := upto == x.saved && len(numbers) == 0
 	x.unsaved = 0
 	x.mu.Unlock()
 	if isSaved {

@@ -55,7 +55,9 @@ func isOfNoIndex(err error) bool {
 // that damage again, from the index or from the dump: it would pass over the partition's writes that are still to come.
 func (s *Store) ensureDump() error {
 	c := &s.cleaner
-	isNews := func(l *partitionLog) bool { return l.isIncomplete && (l.isDirty || l.saved > c.dump.upto) }
+	isNews := func(l *partitionLog) bool {
+		return l.isIncomplete && (l.isDirty || l.saved > c.dump.upto || s.o.AcceptLoss)
+	}
 	if len(s.index.partitions(isNews)) > 0 {
 		if err := s.save(); err != nil {
 			return err
@@ -167,9 +169,15 @@ func (s *Store) rebuild(x *index) error {
 	if err != nil {
 		return err
 	}
-	if known := s.knownEnd(); end < known && !s.o.AcceptLoss {
-		return fmt.Errorf("files are missing in %s: the log ends at position %x, and had reached %x: %w",
-			s.path(recordsDir), uint64(end), uint64(known), errLoss)
+	if known := s.knownEnd(); end < known {
+		short := fmt.Errorf("%s lacks a file, or its end is damaged: the log ends at position %x, and had reached %x",
+			s.path(recordsDir), uint64(end), uint64(known))
+		if !s.o.AcceptLoss {
+			return fmt.Errorf("%w: %w", errLoss, short)
+		}
+		if err := newReplayer(x, s.o.Logger).lose(recordlog.Loss{IsAnonymous: true, Err: short}); err != nil {
+			return err
+		}
 	}
 	if old := x.partitions((*partitionLog).hasOld); len(old) > 0 {
 		return fmt.Errorf("records of %d partitions are not in the record log yet: an earlier version has written "+
@@ -183,6 +191,9 @@ func (s *Store) rebuild(x *index) error {
 
 // knownEnd returns up to where the index that is there has saved the log; 0 where it can't say.
 func (s *Store) knownEnd() recordlog.Position {
+	if names, _ := s.o.FS.List(s.path(indexDir)); len(names) == 0 { // Pebble would leave its lock there
+		return 0
+	}
 	o := s.indexOptions()
 	o.ReadOnly = true
 	db, err := pebble.Open(s.path(indexDir), o)

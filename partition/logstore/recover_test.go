@@ -239,3 +239,23 @@ func TestRecordFilesAreDeleted(t *testing.T) {
 		t.Errorf("the index is made anew with %v", err)
 	}
 }
+
+// Where an operator goes on without the newest file, no partition passes for whole.
+func TestReindexWithoutTheNewestFile(t *testing.T) {
+	fs := vfs.NewMem()
+	o := roomy(fs)
+	for _, last := range []consensus.Index{3, 6} {
+		s := open(t, o)
+		writeBatches(t, s, 4, last-2, last, 1000)
+		s.Close()
+	}
+	if err := fs.Remove(recordFiles(t, fs)[1]); err != nil {
+		t.Fatal(err)
+	}
+	for _, accept := range []bool{true, false} { // the second time from the new dump
+		o.Reindex, o.AcceptLoss = true, accept
+		s := open(t, o)
+		expectLog(t, s, 4, 3, true)
+		s.Close()
+	}
+}

@@ -23,7 +23,7 @@ func (x *index) replay(logger log.Logger, acceptLoss bool) (end recordlog.Positi
 	for _, l := range x.logs {
 		newest = max(newest, l.saved)
 	}
-	r := replayer{index: x, logger: logger, passedOver: map[kafka.PartitionNumber]bool{}}
+	r := newReplayer(x, logger)
 	lose := r.lose
 	if !acceptLoss {
 		lose = func(loss recordlog.Loss) error { return fmt.Errorf("%w: %w", errLoss, loss.Err) }
@@ -51,6 +51,10 @@ type replayer struct {
 	// damage again, to know whose writes to pass over.
 	hasLost   bool
 	passesAll bool
+}
+
+func newReplayer(x *index, logger log.Logger) *replayer {
+	return &replayer{index: x, logger: logger, passedOver: map[kafka.PartitionNumber]bool{}}
 }
 
 func (r *replayer) apply(write []recordlog.Frame) error {

@@ -201,6 +201,7 @@ func TestDamagedSeal(t *testing.T) {
 	writeBatches(t, s, 4, 1, 5, 1000)
 	end := s.index.appliedUpto()
 	file, _ := s.records.FileOf(end)
+	clean(t, s) // which seals it
 	s.Close()
 	s = open(t, roomy(fs))
 	defer s.Close()

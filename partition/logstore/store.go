@@ -236,13 +236,10 @@ func (s *Store) closeFiles() error {
 
 // sealAtClose seals the log, and has the index count the seal as applied: the next start need not read it.
 func (s *Store) sealAtClose() error {
-	end := s.writer.End()
 	if err := cmp.Or(s.writer.Seal(), s.writer.Commit()); err != nil {
 		return err
 	}
-	if s.writer.End() != end {
-		s.index.applied = s.writer.End()
-	}
+	s.index.applied = s.writer.End()
 	return nil
 }
 
