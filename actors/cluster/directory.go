@@ -80,7 +80,7 @@ func (d *directory) handle(batch *actors.Batch) {
 			if err != nil {
 				panic(fmt.Errorf("the metadata log holds a row that can't be read: %w", err))
 			}
-			view = d.complete(next.WithCutShort(m.Incomplete, m.Upto))
+			view = d.complete(next.WithDamaged(m.Incomplete, m.Upto))
 		case *messages.Led:
 			led = append(led, *m)
 		case *messages.Leaders:

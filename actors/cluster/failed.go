@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/asynkron/protoactor-go/actor"
-
-	"troupe/actors/messages"
 	"troupe/actors/topology"
 	"troupe/partition/kafka"
 )
@@ -16,12 +13,6 @@ import (
 // leads what. Replicas see it in the view, which their parent has them look at. To the partition such a replica is like
 // one on a node that is dead: it is not in sync, and nothing is handed over to it. That ends with its node, or when the
 // replica goes or can be started after all.
-
-// serve tells the directory whether a partition's replica here is in service, where that has changed.
-func (p *partitions) serve(ctx actor.Context, number kafka.PartitionNumber, serves bool) {
-	ctx.Send(p.directory,
-		&messages.Led{Number: number, Leader: messages.Leader{Broker: p.nodeID, OutOfService: !serves}})
-}
 
 // loseMemory ends a node of which a replica lacks what it has acknowledged. The disk says so first: the next process
 // may find other leaders, which don't know what this replica had.

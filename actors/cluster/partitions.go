@@ -229,7 +229,7 @@ func (p *partitions) reconcile(ctx actor.Context) {
 		p.start(ctx, kafka.MetadataPartition, p.template.metadataReplica(folder.ClusterID, folder.Replica),
 			p.metadataMembers())
 	}
-	if view.CutShort {
+	if view.Damaged {
 		p.followed = nil
 		return
 	}
@@ -341,7 +341,7 @@ func (p *partitions) stopOthers(ctx actor.Context, wanted map[kafka.PartitionNum
 		delete(p.running, number)
 		if r.ended {
 			p.system.Forget(r.pid)
-			p.serve(ctx, number, true)
+			ctx.Send(p.directory, messages.InService(number, p.nodeID, true))
 			p.drop(ctx.Self(), number)
 			continue
 		}
@@ -405,11 +405,11 @@ func (p *partitions) start(
 		// The node serves without it. What runs is looked at again with the next change of the metadata.
 		level.Error(p.system.Logger()).Log("msg", "a replica can't be started; it is out of service",
 			"partition", o.Partition.Name, "number", number, "err", err)
-		p.serve(ctx, number, false)
+		ctx.Send(p.directory, messages.InService(number, p.nodeID, false))
 		return
 	}
 	if p.router.View().IsOutOfService(number, p.nodeID) { // it could not be started before
-		p.serve(ctx, number, true)
+		ctx.Send(p.directory, messages.InService(number, p.nodeID, true))
 	}
 	p.running[number] = &running{pid: pid, raftID: o.Partition.RaftID, config: o.Partition.Config, members: members}
 }
@@ -428,7 +428,7 @@ func (p *partitions) terminated(ctx actor.Context, pid *actor.PID) {
 		if r.pid.Id == pid.Id && !p.ending {
 			r.ended = true
 			p.lags.forget(number)
-			p.serve(ctx, number, false)
+			ctx.Send(p.directory, messages.InService(number, p.nodeID, false))
 		}
 	}
 }

@@ -19,6 +19,12 @@ type Led struct {
 	Leader Leader
 }
 
+// InService returns the Led that says whether a broker's replica of a partition serves. Nobody waits for one that does
+// not.
+func InService(number kafka.PartitionNumber, broker kafka.BrokerID, serves bool) *Led {
+	return &Led{Number: number, Leader: Leader{Broker: broker, OutOfService: !serves}}
+}
+
 // Announce asks a replica to tell the directory once more that it leads, where it does, and its coordinator to tell its
 // rows once more.
 type Announce struct{}

@@ -153,7 +153,7 @@ func (r *replica) beginIncomplete() {
 	level.Error(r.o.System.Logger()).Log("msg", "a replica lacks some of its log, because data is damaged. It takes "+
 		"no part until it is mended or made anew from other replicas; without those see `troupe partition recover`",
 		"partition", r.o.Partition.Name, "log_end", r.p.Survey().LogEnd)
-	r.tellOutOfService(true)
+	r.send(r.o.Directory, messages.InService(r.o.Partition.Number, r.o.Broker, false))
 	r.attach()
 	r.mending = nil // it may be of another entry
 	if d := r.p.Damage(); d != nil {
@@ -182,10 +182,4 @@ func (r *replica) awaitRenewal() {
 		}
 		r.send(c.Coordinator, &messages.Coordinate{Body: q, Broker: r.o.Broker, Reply: messages.ReplyTo{PID: r.self}})
 	}
-}
-
-// tellOutOfService tells the directory whether anybody should wait for this replica.
-func (r *replica) tellOutOfService(is bool) {
-	r.send(r.o.Directory,
-		&messages.Led{Number: r.o.Partition.Number, Leader: messages.Leader{Broker: r.o.Broker, OutOfService: is}})
 }

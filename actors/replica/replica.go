@@ -320,7 +320,7 @@ func (r *replica) dismiss() {
 	}
 	r.endSendings()
 	if r.isIncomplete() {
-		r.tellOutOfService(false)
+		r.send(r.o.Directory, messages.InService(r.o.Partition.Number, r.o.Broker, true))
 	}
 	if r.recoveryReply != nil {
 		r.answer(*r.recoveryReply, nil, errNotLeader)

@@ -24,9 +24,9 @@ type View struct {
 	Upto kafka.Offset
 	// Loaded says that the image has all that this node's data folder knew to be committed when the node began.
 	Loaded bool
-	// CutShort says that damage has cut this node's log of the metadata short. The image may be older than what the
-	// node has done by it before, so that no replica may be started, given up or deleted by it.
-	CutShort bool
+	// Damaged says that this node's replica of the metadata is incomplete (partition.Stored). The image may be older
+	// than one by which the node has acted before, so no replica may be started, given up or deleted by it.
+	Damaged bool
 	// Complete says that the image has once had all that was committed before this node came. What an incomplete one
 	// lacks may exist.
 	Complete bool
@@ -217,13 +217,13 @@ func (v *View) WithMetadata(rows []record.KeyValue, whole bool, upto kafka.Offse
 	return &next, nil
 }
 
-// WithCutShort returns the view with CutShort as it is for rows that end at upto.
-func (v *View) WithCutShort(is bool, upto kafka.Offset) *View {
-	if is == v.CutShort || upto < v.Upto { // these rows were not taken
+// WithDamaged returns the view with Damaged as it is for rows that end at upto.
+func (v *View) WithDamaged(is bool, upto kafka.Offset) *View {
+	if is == v.Damaged || upto < v.Upto { // these rows were not taken
 		return v
 	}
 	next := *v
-	next.CutShort = is
+	next.Damaged = is
 	return &next
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -104,8 +105,28 @@ func TestDamagedRecordsAreMended(t *testing.T) {
 		c.read(ctx, "orders", 0, first+40)
 		c.awaitInSync(ctx, "orders", 3)
 		c.until(ctx, "nobody says that an entry is mended", func() bool {
-			return strings.Contains(fmt.Sprint(c.servers[0].log, c.servers[1].log, c.servers[2].log), "is mended with")
+			return slices.ContainsFunc(c.servers, func(p *process) bool {
+				return strings.Contains(p.log.String(), "is mended with") && p.metric(t, "troupe_log_mends_total") > 0
+			})
 		})
+	}
+}
+
+// Where all replicas have the same record damaged, a consumer gets those before it, and does not end as if that were
+// all.
+func TestConsumeSaysWhatCantBeRead(t *testing.T) {
+	ctx, c := threeWithOrders(t, 1)
+	c.writeMarked(ctx, 0, 20, "orders")
+	c.awaitEverywhere(ctx, "orders", 19)
+	for node, server := range c.servers {
+		server.stop()
+		c.damage(node+1, markOf("orders", 10), inRecords)
+	}
+	c.start(1, 2, 3)
+	c.read(ctx, "orders", 0, 10)
+	code, out, stderr := troupe(t, "", "consume", "orders", "--from-beginning", "--timeout", "3s", "-b", c.kafka[0])
+	if code != exitFailed || strings.Count(out, "\n") != 10 || !strings.Contains(stderr, "orders-0 are damaged") {
+		t.Errorf("consume ends with %d: %s%s", code, out, stderr)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	disks "troupe/benchmarks/cluster"
+	machine "troupe/benchmarks/cluster"
 )
 
 // Without a reserve a server whose disk is full says so and ends with the exit code of a dead store; with room again it
@@ -126,15 +126,15 @@ func (f *filler) awaitRoom(ctx context.Context) {
 }
 
 // smallDisk mounts a disk as a folder; the test is skipped where the machine can't.
-func smallDisk(t *testing.T, dir string, bytes int64) *disks.Disk {
+func smallDisk(t *testing.T, dir string, bytes int64) *machine.Disk {
 	t.Helper()
-	if err := disks.CanMount(); err != nil {
+	if err := machine.CanMount(); err != nil {
 		if os.Getenv("TEST_TOOLS") == "required" {
 			t.Fatal(err)
 		}
 		t.Skip("skipped: ", err)
 	}
-	d, err := disks.NewDisk(filepath.Join(t.TempDir(), "image"), dir, bytes)
+	d, err := machine.NewDisk(filepath.Join(t.TempDir(), "image"), dir, bytes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -222,7 +222,12 @@ func reserve(t *testing.T, short bool) {
 	if err := g.write(ctx); !errors.Is(err, kerr.KafkaStorageError) {
 		t.Errorf("a record on a full disk: %v", err)
 	}
-	deleteTo(f.acknowledged)
+	if short {
+		deleteTo(f.acknowledged)
+	} else if code, _, stderr := troupe(t, "", "topic", "alter", "orders", "--config", "retention.ms=1", "-b",
+		server.kafka); code != exitOK { // which counts at once, not at the next check in five minutes
+		t.Fatal(stderr)
+	}
 	g.awaitRoom(ctx)
 	g.read(ctx, server.kafka, f.acknowledged)
 	if code := server.stop(); code != 0 {

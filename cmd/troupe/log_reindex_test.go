@@ -33,6 +33,12 @@ func TestReindex(t *testing.T) {
 		}
 	}
 	expect(exitFailed, "`troupe log reindex --data "+dir+"`", "", append([]string{"server"}, anyPorts(dir)...)...)
+	if records := filepath.Join(dir, "records"); os.Chown(records, os.Geteuid()+1, -1) == nil { // only root may
+		expect(exitFailed, "run this as that user", "", "log", "reindex", "--data", dir)
+		if err := os.Chown(records, os.Geteuid(), -1); err != nil {
+			t.Fatal(err)
+		}
+	}
 	expect(exitOK, "made the index anew", "", "log", "reindex", "--data", dir)
 	server = launch(t, anyPorts(dir)...)
 	expect(exitOK, "one espresso", "", "consume", "orders", "--from-beginning", "--timeout", "1s", "-b", server.kafka)

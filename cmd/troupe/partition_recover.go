@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -232,10 +233,13 @@ func runsOf(names []string) (runs []string) {
 
 // isOwn tells whether a partition is one of the cluster's own, whose older records are kept as a state.
 func isOwn(partition string) bool {
-	defaults, _ := config.Load(config.Sources{}) // nothing is read that could be wrong
-	return slices.Contains(append(coordinator.Topics(cluster.Machines(defaults)), metadata.MetadataTopic),
-		partition[:strings.LastIndexByte(partition, '-')])
+	return slices.Contains(ownTopics(), partition[:strings.LastIndexByte(partition, '-')])
 }
+
+var ownTopics = sync.OnceValue(func() []string {
+	defaults, _ := config.Load(config.Sources{}) // nothing is read that could be wrong
+	return append(coordinator.Topics(cluster.Machines(defaults)), metadata.MetadataTopic)
+})
 
 func recordsOf(partition string, start, end int64) string {
 	switch {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"os"
 	"os/exec"
@@ -9,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	machine "troupe/benchmarks/cluster"
 )
 
 // previousBinary builds the version before the newest change of what is on the disk or between nodes: the commit that
@@ -21,29 +22,13 @@ func previousBinary(t *testing.T) string {
 		t.Fatal(err)
 	}
 	commit := strings.TrimSpace(string(line))
-	missing := func(format string, args ...any) {
-		t.Helper()
-		if os.Getenv("TEST_TOOLS") == "required" {
-			t.Fatalf(format, args...)
-		}
-		t.Skipf(format, args...)
+	hasSources := exec.Command("git", "-C", root, "cat-file", "-e", commit).Run() == nil
+	if !hasSources && os.Getenv("TEST_TOOLS") != "required" {
+		t.Skipf("skipped: the sources of %s are not here", commit)
 	}
-	archive := exec.Command("git", "-C", root, "archive", commit)
-	sources, err := archive.Output()
+	path, err := machine.BuildCommit(root, commit, t.TempDir())
 	if err != nil {
-		missing("the sources of %s are not here: %v", commit, err)
-	}
-	dir := t.TempDir()
-	unpack := exec.Command("tar", "-x", "-C", dir)
-	unpack.Stdin = bytes.NewReader(sources)
-	if out, err := unpack.CombinedOutput(); err != nil {
-		missing("the sources can't be unpacked: %v: %s", err, out)
-	}
-	path := filepath.Join(dir, "troupe-previous")
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", path, "./cmd/troupe")
-	build.Dir = dir
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v: %s", commit, err, out)
+		t.Fatal(err)
 	}
 	return path
 }

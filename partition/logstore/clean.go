@@ -1,9 +1,9 @@
 package logstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -84,14 +84,31 @@ func (c *cleaner) run(ctx context.Context) {
 func (s *Store) Clean(ctx context.Context) error {
 	s.cleaner.round.Lock()
 	defer s.cleaner.round.Unlock()
-	return s.withCleaner(func(c *cleaner) error {
-		defer func() { c.buffer = nil }()
+	var victims []usage
+	chosen := s.withCleaner(func(c *cleaner) (err error) {
 		if c.rounds++; c.rounds%damagedRounds == 0 {
 			clear(c.damaged)
 		}
-		return errors.Join(s.seal(), c.settle(c.dumpBehindDamage()),
-			c.settle(c.freeFiles(ctx)), c.settle(c.sortFetched(ctx)), c.settle(c.moveOld(ctx)))
+		before := errors.Join(s.seal(), c.settle(c.dumpBehindDamage()))
+		victims, err = c.choose()
+		return errors.Join(before, c.settle(err))
 	})
+	freed := s.freeFiles(ctx, victims)
+	return errors.Join(chosen, freed, s.withCleaner(func(c *cleaner) error {
+		defer func() { c.buffer = nil }()
+		return errors.Join(c.settle(c.sortFetched(ctx)), c.settle(c.moveOld(ctx)))
+	}))
+}
+
+// freeFiles frees one file after the other, so that Mend need not wait for the whole round.
+func (s *Store) freeFiles(ctx context.Context, victims []usage) error {
+	for _, v := range victims {
+		err := s.withCleaner(func(c *cleaner) error { return c.settle(c.passOver(v.File, c.free(ctx, v))) })
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // withCleaner lets one caller at a time copy entries and free files.
@@ -131,10 +148,11 @@ func (c *cleaner) close() (err error) {
 	return err
 }
 
-func (c *cleaner) freeFiles(ctx context.Context) error {
+// choose returns the files that this round is to free.
+func (c *cleaner) choose() ([]usage, error) {
 	share, err := c.survey()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	files := c.files()
 	live, waste := sum(files)
@@ -142,20 +160,9 @@ func (c *cleaner) freeFiles(ctx context.Context) error {
 	c.store.counters.wasteBytes.Store(waste)
 	victims, isOver := chooseVictims(files, share)
 	if victims, err = c.keepForDump(victims, isOver || share < wasteAlways); err != nil {
-		return err
+		return nil, err
 	}
-	for _, v := range victims {
-		c.mu.Unlock() // Mend need not wait for the whole round
-		runtime.Gosched()
-		c.mu.Lock()
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		if err := c.passOver(v.File, c.free(ctx, v)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return victims, nil
 }
 
 // passOver returns an error that was met in a file, unless it is damage. Then the file is left alone for a while, or

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -185,6 +186,12 @@ func TestDropGivesSpaceBack(t *testing.T) {
 			if used, _ := diskUse(t, s); used > 60*1200+5*o.FileBytes {
 				t.Errorf("%d bytes are used", used)
 			}
+			// The newest file has three batches of each, and does not count.
+			got := s.Stats()
+			if got.LiveBytes < 57*1000 || got.LiveBytes > 60*1200 || got.CopiedBytes != got.LiveBytes ||
+				got.WasteBytes < 57*20_000 {
+				t.Errorf("an operator is told %+v", got)
+			}
 			expectBatches(t, s, 2, 1, 60)
 			s.Close()
 			s = open(t, o)
@@ -304,6 +311,28 @@ func TestSlowReaderHoldsUpOnlyTheCleaner(t *testing.T) {
 		})
 		if err := errors.Join(err, <-cleaned); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+// After each step the cleaner rests for as long as that took, where partitions were written to meanwhile.
+func TestCleanerRestsBesideWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, small(vfs.NewMem()))
+		defer s.Close()
+		for i, step := range []struct {
+			copied    int64
+			isWritten bool
+			rest      time.Duration
+		}{{paceBytes, true, time.Second}, {paceBytes, false, 0}, {paceBytes - 1, true, 0}} {
+			if step.isWritten {
+				write(t, s, partition.Write{Partition: 1, Snapshot: &partition.Snapshot{Index: consensus.Index(i + 1)}})
+			}
+			ended := time.Now()
+			s.cleaner.unpaced, s.cleaner.stepBegan = step.copied, ended.Add(-time.Second)
+			if err := s.cleaner.pace(t.Context()); err != nil || time.Since(ended) != step.rest {
+				t.Errorf("%+v: it rests for %v: %v", step, time.Since(ended), err)
+			}
 		}
 	})
 }

@@ -30,7 +30,7 @@ func (s *Store) recover() error {
 	} else if err != nil {
 		return err
 	}
-	end, err := s.index.replay(s.o.Logger, true) // nothing else knows these writes
+	end, err := s.index.replay(s.o.Logger, 0, true) // nothing else knows these writes
 	if errors.Is(err, errUnapplied) && isDamage(err) {
 		return fmt.Errorf("%s: %w", s.adviseReindex(), err)
 	} else if err != nil {
@@ -165,19 +165,8 @@ func (s *Store) rebuild(x *index) error {
 	if err := x.load(); err != nil {
 		return err
 	}
-	end, err := x.replay(s.o.Logger, s.o.AcceptLoss)
-	if err != nil {
+	if _, err := x.replay(s.o.Logger, s.knownEnd(), s.o.AcceptLoss); err != nil {
 		return err
-	}
-	if known := s.knownEnd(); end < known {
-		short := fmt.Errorf("%s lacks a file, or its end is damaged: the log ends at position %x, and had reached %x",
-			s.path(recordsDir), uint64(end), uint64(known))
-		if !s.o.AcceptLoss {
-			return fmt.Errorf("%w: %w", errLoss, short)
-		}
-		if err := newReplayer(x, s.o.Logger).lose(recordlog.Loss{IsAnonymous: true, Err: short}); err != nil {
-			return err
-		}
 	}
 	if old := x.partitions((*partitionLog).hasOld); len(old) > 0 {
 		return fmt.Errorf("records of %d partitions are not in the record log yet: an earlier version has written "+
@@ -190,17 +179,20 @@ func (s *Store) rebuild(x *index) error {
 }
 
 // knownEnd returns up to where the index that is there has saved the log; 0 where it can't say.
-func (s *Store) knownEnd() recordlog.Position {
-	if names, _ := s.o.FS.List(s.path(indexDir)); len(names) == 0 { // Pebble would leave its lock there
-		return 0
+func (s *Store) knownEnd() (saved recordlog.Position) {
+	s.peek(indexDir, func(db pebble.Reader) { saved, _ = savedPosition(db) })
+	return saved
+}
+
+// peek has a function read the database in a folder, where there is one that can be opened.
+func (s *Store) peek(dir string, read func(pebble.Reader)) {
+	if names, _ := s.o.FS.List(s.path(dir)); len(names) == 0 { // Pebble would leave its lock there
+		return
 	}
 	o := s.indexOptions()
 	o.ReadOnly = true
-	db, err := pebble.Open(s.path(indexDir), o)
-	if err != nil {
-		return 0
+	if db, err := pebble.Open(s.path(dir), o); err == nil {
+		read(db)
+		_ = db.Close() // nothing was written
 	}
-	defer db.Close()
-	saved, _ := savedPosition(db)
-	return saved
 }

@@ -17,8 +17,10 @@ var errLoss = errors.New("a write is lost, and with it all later ones of its par
 	"otherwise `troupe log reindex --accept-data-loss` goes on without them")
 
 // replay applies the writes that the rows lack, and returns where the record log ends. A write that is lost is an
-// error, unless that is accepted.
-func (x *index) replay(logger log.Logger, acceptLoss bool) (end recordlog.Position, err error) {
+// error, unless that is accepted. Reached is a position that another index knows the log to have had, or 0.
+func (x *index) replay(
+	logger log.Logger, reached recordlog.Position, acceptLoss bool,
+) (end recordlog.Position, err error) {
 	newest := x.saved
 	for _, l := range x.logs {
 		newest = max(newest, l.saved)
@@ -31,9 +33,15 @@ func (x *index) replay(logger log.Logger, acceptLoss bool) (end recordlog.Positi
 	if end, err = x.records.Scan(x.saved, newest, r.apply, lose); err != nil {
 		return 0, err
 	}
-	if end < newest {
-		return 0, fmt.Errorf("the log ends at position %x, and had reached %x: %w",
-			uint64(end), uint64(newest), ErrDamaged)
+	if reached = max(reached, newest); end < reached {
+		short := fmt.Errorf("a file of %s is missing, or damaged: the log ends at position %x, and had reached %x: %w",
+			recordsDir, uint64(end), uint64(reached), ErrDamaged)
+		if end < newest { // the rows point to what is gone
+			return 0, short
+		}
+		if err := lose(recordlog.Loss{IsAnonymous: true, Err: short}); err != nil {
+			return 0, err
+		}
 	}
 	if r.hasLost {
 		x.applied = end

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/go-kit/log/level"
@@ -84,14 +85,11 @@ func oldPartitionLog(db pebble.Reader, p kafka.PartitionNumber, hard []byte) (*p
 // takeCheckpoints takes them from the database that was the cache, and deletes it. One that can't be read, or was that
 // of another log, gives none: replicas then read their logs once.
 func (s *Store) takeCheckpoints(b *pebble.Batch, storeID string) error {
-	o := s.indexOptions()
-	o.ReadOnly = true
-	if db, err := pebble.Open(s.path(oldCacheDir), o); err == nil {
+	s.peek(oldCacheDir, func(db pebble.Reader) {
 		if owner, _ := get(db, []byte{metaKey}, 0); string(owner) == storeID {
 			_ = allRows(checkpointKey).each(db, func(key, row []byte) error { return b.Set(key, row, nil) })
 		}
-		_ = db.Close() // nothing was written
-	}
+	})
 	return s.o.FS.RemoveAll(s.path(oldCacheDir))
 }
 
@@ -124,6 +122,7 @@ func (c *cleaner) moveOld(ctx context.Context) error {
 		return nil
 	}
 	var damage error
+	c.stepBegan = time.Now()
 	bytes := filesAtOnce * c.store.room.file
 	moving := c.store.index.partitions((*partitionLog).hasOld)
 	for _, p := range moving {
@@ -165,6 +164,9 @@ func (c *cleaner) moveOldOf(ctx context.Context, p kafka.PartitionNumber, bytesL
 			return err
 		}
 		if err := c.copy(p, first, last, 1); err != nil {
+			return err
+		}
+		if err := c.pace(ctx); err != nil {
 			return err
 		}
 		above = first

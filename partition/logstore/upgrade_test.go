@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/go-kit/log"
+	"github.com/go-kit/log/level"
 
 	"troupe/partition"
 	"troupe/partition/consensus"
@@ -109,13 +111,21 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-// The space of entries that were moved comes back.
+// The space of entries that were moved comes back. An operator is told of the beginning and of the end.
 func TestUpgradeGivesSpaceBack(t *testing.T) {
 	fs, m := oldFolder(t, rand.New(rand.NewPCG(2, 2)))
-	s := open(t, small(fs))
+	var said strings.Builder
+	o := small(fs)
+	o.Logger = level.NewFilter(log.NewLogfmtLogger(log.NewSyncWriter(&said)), level.AllowInfo())
+	s := open(t, o)
 	defer s.Close()
 	for s.cleaner.hasOld {
 		clean(t, s)
+	}
+	for _, once := range []string{"the data folder gets a new format", "all records of an earlier version are moved"} {
+		if strings.Count(said.String(), once) != 1 {
+			t.Errorf("the log says %s", &said)
+		}
 	}
 	if blobs := s.index.db.Metrics().BlobFiles; blobs.ReferencedValueSize > 50_000 {
 		t.Errorf("%+v", blobs)

@@ -67,7 +67,7 @@ func (c *simChecks) joined(n *simNode) {
 // goesBy: whatever a node has written before it crashed, it knows all of the metadata by which it did so.
 func (c *simChecks) goesBy(n *simNode) {
 	if view := n.tree.Router.View(); view.Loaded && view.Upto < c.uptos[n.storeID()] && !n.restored &&
-		!view.CutShort {
+		!view.Damaged {
 		c.s.errorf("node %d goes by the metadata up to %d, and its disk has what it did when it knew it up to %d",
 			n.id, view.Upto, c.uptos[n.storeID()])
 	}

@@ -11,7 +11,7 @@ import (
 
 // A damaged entry of the metadata sets a node's image back to before a recovery. By that image its replica was given
 // up. It is not: it has acknowledged a record that only a node that is down has besides, and must keep that.
-func TestMetadataThatIsCutShortDeletesNothing(t *testing.T) {
+func TestDamagedMetadataDeletesNothing(t *testing.T) {
 	for others := range 4 { // topics before, so that the entry is not always part of a snapshot
 		calmSeeds(t, simShape{nodes: 4, stepsMax: 2_000_000}, func(t *testing.T, s *simulation) {
 			var recovery consensus.Index

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -251,6 +253,28 @@ func TestReuse(t *testing.T) {
 	end, err := l.Scan(newest.Base, 0, func([]Frame) error { frames++; return nil }, nil)
 	if err != nil || frames != 1 || end != newest.Base+blockBytes || newest.Bytes <= blockBytes {
 		t.Errorf("%d frames in %+v, up to %d: %v", frames, newest, end, err)
+	}
+}
+
+// Zeros go into a spare step by step from its beginning, and never into a file that has become one of the log.
+func TestFillSpare(t *testing.T) {
+	dir := t.TempDir()
+	l := open(t, vfs.Default, dir)
+	if check(t, l.Prepare()); l.cantAllocate {
+		t.Skip("skipped: this file system allocates nothing ahead")
+	}
+	path := filepath.Join(dir, l.spares[0].name)
+	check(t, os.WriteFile(path, bytes.Repeat([]byte{1}, testFileBytes), 0o600), l.FillSpare(blockBytes),
+		l.FillSpare(blockBytes))
+	got, err := os.ReadFile(path)
+	if check(t, err); len(got) != testFileBytes || bytes.IndexByte(got, 1) != 2*blockBytes {
+		t.Errorf("%d of %d bytes are zeros", bytes.IndexByte(got, 1), len(got))
+	}
+	w, _ := resume(t, l)
+	commit(t, w, frame(1, 3*blockBytes))
+	check(t, l.FillSpare(testFileBytes), w.Close())
+	if writes, _, err := scan(l); len(writes) != 1 || err != nil {
+		t.Errorf("the log has %v: %v", writes, err)
 	}
 }
 
