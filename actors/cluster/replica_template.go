@@ -49,6 +49,7 @@ func newReplicaTemplate(
 	s := live.start
 	common.TickEvery, common.RetainEvery = TickEvery, s.Millis("log.retention.check.interval.ms")
 	common.Partition.ElectionTicks, common.Partition.HeartbeatTicks = ElectionTicks, heartbeatTicks
+	common.Snapshots, common.Pace = &replica.Snapshots{}, replica.NewPace(s.Int("replica.catchup.bytes.per.second"))
 	return &replicaTemplate{
 		common: common, settings: live, lags: lags, snapshotRecords: machineSnapshotRecords, machines: machines,
 		controller: controller.Options{

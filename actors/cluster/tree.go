@@ -116,16 +116,11 @@ func Build(system *actors.System, o Options) (*Tree, error) {
 	reader := &replica.Reader{System: system, Store: o.Store, Router: router, Answers: answers}
 	env.ReadCold, env.Machines = reader.Read, o.Machines
 	t.Env = api.NewEnv(env)
-	o.Store.WatchDamage(func(d *partition.Damage) {
-		system.Root().Send(actors.At(messages.AddressOf(id), messages.ReplicaName(d.Partition)),
-			&messages.Damaged{Damage: d})
-	})
+	tellOfDamage(system, o.Store, id)
 	live := &liveSettings{start: s, nodeID: id, router: router, logger: system.Logger()}
 	template := newReplicaTemplate(replica.Options{
 		System: system, Router: router, Store: o.Store, Broker: id, Directory: t.Directory,
-		Partition: partition.Options{Tails: t.Tails},
-		Reader:    reader, Snapshots: &replica.Snapshots{},
-		Pace: replica.NewPace(s.Int("replica.catchup.bytes.per.second")),
+		Partition: partition.Options{Tails: t.Tails}, Reader: reader,
 	}, live, t.Lags, o.Machines)
 	template.machineConfig.SegmentBytes = cmp.Or(o.MachineSegmentBytes, template.machineConfig.SegmentBytes)
 	template.snapshotRecords = cmp.Or(o.MachineSnapshotRecords, template.snapshotRecords)
@@ -178,6 +173,14 @@ func Build(system *actors.System, o Options) (*Tree, error) {
 	}
 	_, err = system.Spawn(nil, actors.Kind{Name: "node"}, nodeName(id), newNode)
 	return t, err
+}
+
+// tellOfDamage has each replica of a node hear of the damaged entries that the store meets in its log.
+func tellOfDamage(system *actors.System, store partition.Mender, node kafka.BrokerID) {
+	store.WatchDamage(func(d *partition.Damage) {
+		to := actors.At(messages.AddressOf(node), messages.ReplicaName(d.Partition))
+		system.Root().Send(to, &messages.Damaged{Damage: d})
+	})
 }
 
 // identityOf returns whose a data folder is, with the replicas that it has from the store that it was.
