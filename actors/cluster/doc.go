@@ -42,7 +42,7 @@
 //	membership ──► directory   NodeUp, NodeDown, NodesUp; ──► sessions: NodeDown; ──► directory, partitions, sessions:
 //	                           MessagesLost
 //	membership ──► node        that the data folder is that of a cluster, and what others say that refuse it
-//	replica ──► partitions     GivenUp: it is to go; Forgotten: the disk is an older copy
+//	replica ──► partitions     GivenUp: it is to go; Forgotten: the disk is an older copy, or its metadata damaged
 //	partitions ──► coordinator   MetadataChanged, which goes on to keys: groups forget offsets in topics that are gone
 //	partitions ──► replica     Look: at the view, in which something has become of other nodes; Members, Configure,
 //	                           MessagesLost, HandOver, RecoverReplica
@@ -114,7 +114,8 @@
 // In each case the node's actors end. A node that is still starting begins anew in the same process (supervisor.Start).
 // A node that serves clients ends, and begins anew at its next start. The controller gives its replicas new raft ids
 // (controller.RegisterBroker): they follow as learners, and vote once they have the log. The old logs of its partitions
-// stay in the folder, so that an operator can recover a partition of which nothing else is left.
+// stay in the folder, so that an operator can recover a partition of which nothing else is left. A node whose log of
+// the metadata is damaged, and can't be mended, takes the same way (actors/replica, mend.go).
 //
 // A machine may be reverted together with its RAM, and so run the same process again. That process is refused for its
 // marks when its links reconnect, and ends. The next process has an ordinary older copy.

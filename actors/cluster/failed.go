@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"troupe/actors/replica"
 	"troupe/actors/topology"
 	"troupe/partition/kafka"
 )
@@ -22,8 +23,11 @@ func (p *partitions) loseMemory(reason error) {
 			p.endNode(err)
 			return nil
 		}
-		p.endNode(fmt.Errorf("%w: its data folder is an older copy, such as a restored backup or the disk of a "+
-			"reverted machine: %w", ErrMemoryLost, reason))
+		if !errors.Is(reason, replica.ErrMetadataDamaged) {
+			reason = fmt.Errorf("its data folder is an older copy, such as a restored backup or the disk of a "+
+				"reverted machine: %w", reason)
+		}
+		p.endNode(fmt.Errorf("%w: %w", ErrMemoryLost, reason))
 		return nil
 	})
 }

@@ -19,8 +19,8 @@ type refusal struct {
 	had bool // this process was linked with that folder before
 }
 
-// ErrMemoryLost is why a node ends whose data folder is an older copy, or was given up, as others know. It begins anew
-// with the same folder, as another store; where it served clients already, with the next process.
+// ErrMemoryLost is why a node ends whose data folder is an older copy, has damaged metadata, or was given up. It begins
+// anew with the same folder, as another store; where it served clients already, with the next process.
 var ErrMemoryLost = errors.New("this node has lost its memory")
 
 // ErrOlderCopy is ErrMemoryLost where another node has proved that the folder is an older copy.

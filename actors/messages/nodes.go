@@ -147,8 +147,8 @@ type GivenUp struct {
 	Replica *actor.PID
 }
 
-// Forgotten tells the parent of a replica that the replica lacks what it has acknowledged: the node's disk is an older
-// copy.
+// Forgotten tells the parent of a replica that the node has to begin anew, since the replica lacks what it has
+// acknowledged: the node's disk is an older copy, or its log of the metadata is damaged.
 type Forgotten struct{ Err error }
 
 // AddressOf is a node's address in PIDs.

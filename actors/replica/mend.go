@@ -30,6 +30,9 @@ const (
 	mendRounds = 30
 )
 
+// ErrMetadataDamaged is the reason in messages.Forgotten where the replica of the metadata is incomplete for good.
+var ErrMetadataDamaged = errors.New("its log of the metadata is damaged, and can't be mended; look at its disk")
+
 // A mending is a damaged entry for which the other replicas are asked.
 type mending struct {
 	*partition.Damage
@@ -173,7 +176,7 @@ func (r *replica) awaitRenewal() {
 	case !isLed || l.Broker == r.o.Broker || r.p.Damage() != nil && r.mending != nil && !r.mending.isHopeless():
 	case consensus.Term(l.Epoch) < r.o.Members.Since: // that one was given up: this one may be about to go on alone
 	case r.isMetadata(): // its raft id is that of the folder
-		r.send(r.parent, &messages.Forgotten{Err: errors.New("damage has cut the metadata's log short")})
+		r.send(r.parent, &messages.Forgotten{Err: ErrMetadataDamaged})
 	case c.Coordinator != nil && view.Image.Level() >= metadata.MendingLevel:
 		// A replica that was mended from now on would take part under a raft id that is about to go.
 		r.mending, r.isRenewing = nil, true

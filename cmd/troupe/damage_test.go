@@ -148,6 +148,7 @@ func TestLostWriteCostsItsReplica(t *testing.T) {
 		c.awaitInSync(ctx, "payments", 3)
 		said := fmt.Sprint(c.servers[2].log)
 		if strings.Contains(said, "the node begins anew") != (where == farAndWide) ||
+			strings.Contains(said, "look at its disk") != (where == farAndWide) || strings.Contains(said, "backup") ||
 			strings.Contains(said, "recover`\" partition=payments-0") != (where == farAndWide) {
 			t.Fatalf("damage of %d bytes", where.bytes)
 		}
