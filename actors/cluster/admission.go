@@ -146,7 +146,7 @@ func (a *Admission) HasLeft(id kafka.BrokerID, incarnation uint64) bool {
 func Greeting(id logstore.Identity, incarnation uint64, address string) link.Hello {
 	return link.Hello{
 		Cluster: id.ClusterID, Node: id.NodeID, Store: id.StoreID, Incarnation: incarnation, Address: address,
-		Level: featureLevel, LeastLevel: leastLevel, Marks: id.MarksToTell(), Reading: id.Replica != 0,
-		Recovered: id.Recovered,
+		Level: metadata.NewestLevel, LeastLevel: metadata.LeastLevel, Marks: id.MarksToTell(),
+		Reading: id.Replica != 0, Recovered: id.Recovered,
 	}
 }

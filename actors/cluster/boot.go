@@ -443,13 +443,3 @@ func (n *node) serve(socket net.Listener) {
 	}
 	n.ready(l)
 }
-
-// featureLevel is what this version can do that others may rely on. It grows when what nodes say to each other, or the
-// metadata's rows, change in a way that an older version does not understand.
-//
-//	2  rows of partitions name the survivor of a recovery (metadata.SurvivorLevel)
-//	3  damaged entries are fetched from other replicas, and a damaged replica is renewed (metadata.MendingLevel)
-const featureLevel = 3
-
-// leastLevel is that of the oldest version beside which this one runs.
-const leastLevel = 1

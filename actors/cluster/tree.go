@@ -156,7 +156,7 @@ func Build(system *actors.System, o Options) (*Tree, error) {
 			system: system, router: router, identity: identity,
 			me: metadata.Broker{
 				ID: id, StoreID: identity.StoreID, Incarnation: o.Incarnation, Link: o.LinkAddress,
-				Level: featureLevel, Fenced: true,
+				Level: metadata.NewestLevel, Fenced: true,
 			},
 			network: o.Network, admission: o.Admission, store: o.Store, endNode: o.EndNode,
 			dataDir: o.DataDir, waitsFor: o.WaitsFor, listen: o.Listen, ready: o.Ready,

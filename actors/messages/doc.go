@@ -6,18 +6,18 @@
 //
 // One envelope carries every question to a partition (Question), as one does to a coordinator's machine (Coordinate).
 // Links look at the envelope alone. A replica looks at the body only for questions that append, wait or survey
-// (replica.ask, replica.refuse). So a new question touches these files, here those of OffsetForLeaderEpoch:
+// (replica.ask, replica.refuse). ReadCold and ReadEntries are no questions to a partition: the store answers them.
+// Neither is RecoverReplica, which replaces the partition.
 //
-//	partition/offsets.go                     the question, its answer, and how one leads to the other
-//	actors/wire/questions.go                 how both stand on the wire: a row among questions, one among answers
-//	actors/api/offset_for_leader_epoch.go    the handler that asks it for a client
-//	actors/api/apis.go                       the handler's row
+// So a new question touches these files, here with those of OffsetForLeaderEpoch:
 //
-// A question that appends also needs its case in replica.ask (actors/replica/serve.go), which clears replica.quiet and
-// tells the partition the clock's skew.
+//	partition/offsets.go           the question, its answer, and how one leads to the other
+//	actors/wire/questions.go       how both stand on the wire: a row among questions, one among answers
+//	partition/metadata/levels.go   a new feature level: a node of an earlier version would not answer
+//	actors/replica/serve.go        only where it appends: its case in replica.ask
 //
-// A node of an earlier version can't read a new question, and does not answer. So the question needs a new featureLevel
-// (actors/cluster/boot.go), and is asked only once Image.Level says that every broker knows it.
+// It is asked only once Image.Level has reached that level. A new request of Kafka's protocol that asks it is one file
+// and one row of its own (actors/api).
 //
 // It imports partition and what lies below it. actors/wire says how messages stand on the wire.
 package messages

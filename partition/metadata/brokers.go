@@ -125,10 +125,6 @@ func (i *Image) OnlyOn(ids []kafka.BrokerID) (out []kafka.TopicPartition) {
 	return append(out, internal...)
 }
 
-// MendingLevel is the feature level from which on a broker gives copies of its entries to others, and its controller
-// renews a replica that is damaged.
-const MendingLevel = 3
-
 // Level is the newest form of rows and messages that every broker knows. It never falls: an older broker is not
 // registered. A broker that was not there when a form came into use does not count: it has to be upgraded before it
 // comes back.

@@ -13,11 +13,6 @@ import (
 	"troupe/partition/record"
 )
 
-// SurvivorLevel is the feature level from which on a broker understands rows that name a survivor. An older one would
-// let given-up replicas vote, or, as the controller, lose what such a row says. So partitions are not recovered while
-// one is there, and none is taken while there are such rows.
-const SurvivorLevel = 2
-
 // A Recovery is one of the metadata: the cluster went on without most of its voters.
 type Recovery struct {
 	Micros int64 // when it was, since 1970
