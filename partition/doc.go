@@ -22,7 +22,8 @@
 // entries from before the log begins with a snapshot: the state at the index before the log or, with a machine, at the
 // one that its stored rows are from, together with them. The caller says with SetLive which replicas are on live nodes.
 // Where most voters are lost for ever nothing but Recover helps, on an operator's word: one replica goes on alone with
-// what it has. A replica whose store has lost some of its log to damage counts as lost, too (IsIncomplete).
+// what it has. A replica whose store has lost some of its log to damage is incomplete (IsIncomplete). It takes no part
+// until actors/replica has mended it or made it anew; meanwhile Recover counts it as lost.
 //
 // A new question is a type with the method ask, beside its answer: OffsetForLeaderEpoch and EpochEnd (offsets.go) are
 // an example of one that needs proof of leadership. What else it takes is told by actors/messages.

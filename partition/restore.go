@@ -16,8 +16,9 @@ const restoreBytes = 4 << 20
 // before that one, and it is incomplete.
 func Restore(o Options, stored *Stored) (*Partition, error) {
 	p := &Partition{o: o, state: newState(), tail: tail{budget: o.Tails}, incomplete: stored.Incomplete}
-	// A machine reads all entries after its snapshot anyway. So damage in them is met here, where the replica can stand
-	// by. And its checkpoint may be of entries that a recovery has cut off since.
+	// A partition with a machine does without its checkpoint, as the machine reads all entries after the snapshot
+	// anyway. So damage in them is met here, where the replica can stand by. Besides, a recovery may have written other
+	// entries in the place of those that the checkpoint is of.
 	base, err := newest(stored, !o.Machine)
 	if err != nil {
 		return nil, fmt.Errorf("restore %s: %w", o.Name, err)

@@ -12,10 +12,11 @@ import (
 // A Store is the durable memory of all partitions of a node. partition/logstore implements it on disk, and logstoretest
 // in memory for the simulator; one suite holds both to the same contract.
 //
-// All methods may be called from any goroutine. Append and Drop return at once, and SaveCheckpoint waits for no sync.
-// The others may block on the disk, and are called from a worker. Once the disk has failed a write or a read, the store
-// is dead: it fails every later write with the first error and writes nothing more, because what a disk holds after a
-// failed fsync is unknown. Damaged data is an error of that call alone; see Mender.
+// All methods may be called from any goroutine. Append, Drop and WatchDamage return at once, and SaveCheckpoint waits
+// for no sync. The others may block on the disk, and are called from a worker; only raft calls Entries from the
+// replica's actor. Once the disk has failed a write or a read, the store is dead: it fails every later write with the
+// first error and writes nothing more, because what a disk holds after a failed fsync is unknown. A damaged entry is an
+// error of that call alone; see Mender.
 type Store interface {
 	Log
 	Reader

@@ -200,7 +200,7 @@ func (n *Node) openStore(fs vfs.FS, lost error) (err error) {
 	}
 	n.store, err = logstore.Open(logstore.Options{
 		Dir: s.Get("data.dir"), FS: fs, NodeID: id, Logger: n.o.Logger, ReserveBytes: s.Int("disk.reserve.bytes"),
-		OpenFilesMax: min(20_000, openFilesMax()/8),
+		OpenFilesMax: openFilesMax() / 8,
 		OnDeath:      func(err error) { n.fail(fmt.Errorf("%w: %w", ErrStoreDead, err)) },
 		OnSync:       func(took time.Duration) { n.metrics.fsyncs.Observe(took.Seconds()) },
 		OnGroup:      func(_, bytes int) { n.metrics.written.Add(float64(bytes)) },

@@ -22,6 +22,9 @@
 //	actors/api           producing.finish       has the response encoded, after the last answer
 //	actors/session     » conn.writeAll          writes the answers whose turn it is
 //
+// The files are those of partition/logstore/recordlog: Writer.Append, Flush and Sync on the way in, Log.Read on the way
+// out. Where no other write waits, Store.finish runs in the goroutine of Store.writeGroups.
+//
 // On a follower the entry comes to replica.handle as a messages.Step, and takes the same way from Partition.Ready to
 // replica.written. Then its answer goes to the leader, as a Step too: with it raft may have the majority.
 //
@@ -33,7 +36,8 @@
 //	partition          » Partition.read         batches below the high watermark, or what to read from the store
 //	actors/api         » fetching.maybePick     waits for more where there is less than min.bytes
 //	actors/api           fetching.pick          takes what the limits allow, in the order of the partitions
-//	actors/replica     » Reader.Read            reads from the store what is not in memory
+//	actors/api           fetching.read          asks for what is not in memory; on another node through the replica
+//	actors/replica       Reader.Read            has a worker take credits and a pooled buffer, and read the store
 //	partition/logstore » Store.Read             finds the batches' places in the index, and has them read and checked
 //	actors/api         » fetching.finish        puts the response together; the batches are sent as they are stored
 //

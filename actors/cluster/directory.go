@@ -162,7 +162,7 @@ func (d *directory) broadcast(view *topology.View, message any) {
 
 // tellAll tells another node's directory all that this node leads, and all its replicas that are out of service.
 func (d *directory) tellAll(view *topology.View, node kafka.BrokerID) {
-	m := d.leaders(view, slices.Concat(view.LedBy(d.nodeID), view.FailedOn(d.nodeID)))
+	m := d.leaders(view, slices.Concat(view.LedBy(d.nodeID), view.OutOfServiceOn(d.nodeID)))
 	m.Whole = true
 	d.send(directoryOf(node), m)
 }

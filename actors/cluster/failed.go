@@ -10,10 +10,10 @@ import (
 	"troupe/partition/kafka"
 )
 
-// That a replica has failed for good goes from its parent to the directory, which tells the others together with who
-// leads what. Replicas see it in the view, which their parent has them look at. To the partition such a replica is like
-// one on a node that is dead: it is not in sync, and nothing is handed over to it. That ends with its node, or when the
-// replica goes or can be started after all.
+// That a replica is out of service goes from it or its parent to the directory, which tells the others together with
+// who leads what. Replicas see it in the view, which their parent has them look at. To the partition such a replica is
+// like one on a node that is dead: it is not in sync, and nothing is handed over to it. That ends with its node, or
+// when the replica goes, is mended, or can be started after all.
 
 // loseMemory ends a node of which a replica lacks what it has acknowledged. The disk says so first: the next process
 // may find other leaders, which don't know what this replica had.

@@ -190,7 +190,7 @@ func (p *partitions) list(then func([]kafka.PartitionNumber)) {
 }
 
 // notifyReplicas sends Look to the replicas for which the view has changed since the last time: what has become of
-// other nodes concerns all of them, and one that has failed for good its partition.
+// other nodes concerns all of them, and one that is out of service its partition.
 func (p *partitions) notifyReplicas(ctx actor.Context) {
 	was, view := p.seen, p.router.View()
 	p.seen = view.Nodes

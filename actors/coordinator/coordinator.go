@@ -98,9 +98,9 @@ type coordinator struct {
 	replica *actor.PID
 
 	reading      *loadedRows         // the load that is under way
-	isIncomplete bool                // as the replica has said last
-	later        []*messages.Applied // while it is
+	later        []*messages.Applied // what is applied during that load
 	loaded       bool
+	isIncomplete bool              // as the replica has said last
 	leads        kafka.LeaderEpoch // the epoch in which its replica leads; 0 where it does not
 	begun        bool              // it serves
 	// stopping says that the actor ends.

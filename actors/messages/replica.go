@@ -13,7 +13,7 @@ type Configure struct{ Config partition.Config }
 type Damaged struct{ *partition.Damage }
 
 // Led tells the directory who leads a partition. Without a Replica in it the sender, on the broker that it names, has
-// stopped leading in that epoch, or has failed for good, or is in service again after that.
+// stopped leading in that epoch, or is out of service, or in service again after that.
 type Led struct {
 	Number kafka.PartitionNumber
 	Leader Leader

@@ -36,16 +36,16 @@ var ErrMetadataDamaged = errors.New("its log of the metadata is damaged, and can
 // A mending is a damaged entry for which the other replicas are asked.
 type mending struct {
 	*partition.Damage
-	rounds   int
-	asked    []kafka.BrokerID        // in the last round
-	denied   map[kafka.BrokerID]bool // that have no copy
-	isCopied bool                    // the store is writing a copy
+	rounds    int
+	asked     []kafka.BrokerID        // in the last round
+	denied    map[kafka.BrokerID]bool // that have no copy
+	isStoring bool                    // the store is writing a copy
 }
 
 // isHopeless tells whether all nodes that are there have no copy, or none has given one for long.
 func (m *mending) isHopeless() bool {
 	isOpen := func(node kafka.BrokerID) bool { return !m.denied[node] }
-	return !m.isCopied && (m.rounds >= mendRounds || len(m.asked) > 0 && !slices.ContainsFunc(m.asked, isOpen))
+	return !m.isStoring && (m.rounds >= mendRounds || len(m.asked) > 0 && !slices.ContainsFunc(m.asked, isOpen))
 }
 
 // mend has a damaged entry fetched, unless another one is. Whoever needs the second one meets it again.
@@ -83,7 +83,7 @@ func (r *replica) askOthers(m *mending) {
 	if len(m.asked) > 0 || !r.isIncomplete() {
 		m.rounds++
 	}
-	if m.isCopied || !r.isMetadata() && view.Image.Level() < metadata.MendingLevel {
+	if m.isStoring || !r.isMetadata() && view.Image.Level() < metadata.MendingLevel {
 		return
 	}
 	for _, node := range m.asked {
@@ -106,18 +106,18 @@ func (r *replica) giveEntries(m *messages.ReadEntries) {
 	})
 }
 
-// fetched takes what another replica has answered.
-func (r *replica) fetched(answer *messages.Reply) {
+// takeCopies takes what another replica has answered.
+func (r *replica) takeCopies(answer *messages.Reply) {
 	m, from := r.mending, kafka.BrokerID(answer.Slot)
 	got, ok := answer.Value.(*messages.Entries)
-	if !ok || m == nil || m.isCopied || got.Index != m.Index {
+	if !ok || m == nil || m.isStoring || got.Index != m.Index {
 		return
 	}
 	if len(got.Entries) == 0 {
 		m.denied[from] = true
 		return
 	}
-	m.isCopied, m.denied[from] = true, false
+	m.isStoring, m.denied[from] = true, false
 	r.o.System.Work(r.self, func() any {
 		err := r.o.Store.Mend(m.Partition, got.Entries)
 		return &actors.Task{Of: r, Do: func() { r.mended(m, got.Entries[len(got.Entries)-1].Index, err) }}
@@ -132,7 +132,7 @@ func (r *replica) mended(m *mending, last consensus.Index, err error) {
 	if err != nil {
 		level.Error(r.o.System.Logger()).Log("msg", "the copy of a damaged entry can't be stored",
 			"partition", r.o.Partition.Name, "err", err)
-		m.isCopied = false
+		m.isStoring = false
 		return
 	}
 	level.Warn(r.o.System.Logger()).Log("msg", "a damaged entry is mended with the copy of another replica",

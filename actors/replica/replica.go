@@ -88,8 +88,8 @@ type replica struct {
 	parent     *actor.PID
 	mending    *mending // the damaged entry that is being fetched, nil where none is
 	isRenewing bool     // it is incomplete, and has asked for a new raft id
-	// replacement is the incarnation that has taken over within the same actor, where this one went on alone or was
-	// given up.
+	// replacement is the incarnation that has taken over within the same actor, where this one went on alone, was
+	// given up, or was incomplete and is mended.
 	replacement *replica
 	// givenUp says that it takes no part, for as long as it is there: another replica went on without it (giveUp).
 	givenUp bool
@@ -222,8 +222,8 @@ func (r *replica) handle(message any) {
 	case *messages.ReadEntries:
 		r.giveEntries(m)
 		return
-	case *messages.Reply:
-		r.fetched(m)
+	case *messages.Reply: // to ReadEntries; what has come of RenewReplica is in the metadata
+		r.takeCopies(m)
 		return
 	}
 	switch {

@@ -66,7 +66,7 @@ type answer struct {
 	pieces  [][]byte
 	bytes   int
 	cost    int      // of the request
-	buffers [][]byte // likewise
+	buffers [][]byte // of the request; given back once the answer is written
 }
 
 func newConn(l *Listener, socket net.Conn) *conn {

@@ -61,7 +61,7 @@ func TestReplicasOutOfService(t *testing.T) {
 		for number := range next.OutOfService() {
 			for _, node := range []kafka.BrokerID{1, 2, 3} {
 				told := false
-				for _, l := range next.FailedOn(node) {
+				for _, l := range next.OutOfServiceOn(node) {
 					told = told || l.Number == number && l.Leader.Broker == node && l.Leader.OutOfService
 				}
 				if told != next.IsOutOfService(number, node) {

@@ -45,7 +45,7 @@ type Nodes struct {
 	comings      uint64
 	away         map[kafka.BrokerID]absence                 // of those that are not there and were
 	full         map[kafka.BrokerID]bool                    // the nodes, this one among them, whose disks are full
-	outOfService map[kafka.PartitionNumber][]kafka.BrokerID // on which nodes replicas have failed for good
+	outOfService map[kafka.PartitionNumber][]kafka.BrokerID // on which nodes replicas are out of service
 }
 
 // An absence is since when a node is not there, and the incarnation of its process where that is known to be dead.
@@ -74,7 +74,7 @@ func NewView(image *metadata.Image) *View {
 // ago.
 const JustLeft = time.Second
 
-// WithLocalLeaders returns the view after replicas of this node have begun to lead or stopped, or failed for good,
+// WithLocalLeaders returns the view after replicas of this node have begun to lead or stopped, or gone out of service,
 // which happened now.
 func (v *View) WithLocalLeaders(now time.Time, news ...messages.Led) *View {
 	next := *v
@@ -95,7 +95,7 @@ func (v *View) WithRemoteLeaders(now time.Time, m *messages.Leaders) *View {
 	next := *v
 	if m.Whole {
 		next.leaders = v.leadersWithout(m.Node)
-		next.forgetFailed(m.Node)
+		next.forgetOutOfService(m.Node)
 	}
 	next.note(m.Led)
 	if m.Whole || m.Upto > v.uptos[m.Node] {
@@ -138,7 +138,7 @@ func (v *View) WithNodeDown(now time.Time, node kafka.BrokerID, dead uint64) *Vi
 	delete(next.live, node)
 	next.away[node] = absence{now, dead}
 	next.leaders = v.leadersWithout(node)
-	next.forgetFailed(node)
+	next.forgetOutOfService(node)
 	next.resigned = maps.Clone(v.resigned)
 	maps.DeleteFunc(next.resigned, func(_ kafka.PartitionNumber, r resigned) bool { return r.leader.Broker == node })
 	return next.WithDisk(node, false)

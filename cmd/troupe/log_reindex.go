@@ -16,7 +16,7 @@ import (
 func newLogCommands(c *console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "log",
-		Short:   "Mend the data folder of a node that does not run",
+		Short:   "Repair the data folder of a node that does not run",
 		Example: "  troupe log reindex --data /var/lib/troupe",
 	}
 	cmd.AddCommand(newLogReindex(c))
@@ -46,7 +46,7 @@ recover.`,
 }
 
 func reindex(c *console, data string, acceptLoss bool) error {
-	records, err := os.Stat(filepath.Join(data, "records")) // the store would make it
+	records, err := os.Stat(filepath.Join(data, logstore.RecordsDir)) // the store would make it
 	if err != nil {
 		return fmt.Errorf("%w; name the node's data folder with --data", err)
 	}

@@ -13,7 +13,8 @@ import (
 
 // The folders in a data folder.
 const (
-	recordsDir = "records"
+	// RecordsDir has the record log, and the dump of its index.
+	RecordsDir = "records"
 	// indexDir has the name under which earlier versions look for their database. They find the format there, and so
 	// refuse the data folder, where they would otherwise take it for an empty one.
 	indexDir = "log"

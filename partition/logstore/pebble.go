@@ -13,8 +13,11 @@ import (
 	"github.com/go-kit/log/level"
 )
 
-// memtablesMax is how many memtables may be full before writes to the index wait.
-const memtablesMax = 4
+const (
+	// memtablesMax is how many memtables may be full before writes to the index wait.
+	memtablesMax = 4
+	openFilesMax = 20_000
+)
 
 // indexOptions are for small rows, which come in bursts. The chunks of large snapshots lie in blob files, as the
 // entries of earlier formats do: compactions move their keys, and leave the bytes where they are.
@@ -24,7 +27,7 @@ func (s *Store) indexOptions() *pebble.Options {
 		CacheSize:                   s.o.CacheBytes,
 		FormatMajorVersion:          pebble.FormatValueSeparation, // the default would write no blobs, without a word
 		Logger:                      pebbleLogger{s},
-		MaxOpenFiles:                cmp.Or(s.o.OpenFilesMax, 20_000),
+		MaxOpenFiles:                min(cmp.Or(s.o.OpenFilesMax, openFilesMax), openFilesMax),
 		MemTableSize:                uint64(s.room.memtable),
 		MemTableStopWritesThreshold: memtablesMax,
 		L0StopWritesThreshold:       1000,

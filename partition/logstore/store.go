@@ -42,7 +42,7 @@ type Options struct {
 	// ReserveBytes is how much of the disk is kept free: with less the store is full, see WatchFull. 0: what suits the
 	// disk; negative: nothing.
 	ReserveBytes int64
-	// OpenFilesMax is about how many files the index keeps open; 0: 20,000.
+	// OpenFilesMax is about how many files the index keeps open, 20,000 at most; 0: that many.
 	OpenFilesMax int
 	CleanEvery   time.Duration // 0: 10 s; negative: only when Clean is called
 	// Reindex has the index made anew from the record log, whatever has become of the one that is there. That one stays
@@ -126,11 +126,11 @@ func (s *Store) open(ctx context.Context) (err error) {
 		return err
 	}
 	s.room.size()
-	if err := makeDir(s.o.FS, s.path(recordsDir)); err != nil {
+	if err := makeDir(s.o.FS, s.path(RecordsDir)); err != nil {
 		return err
 	}
 	s.records, err = recordlog.Open(recordlog.Options{
-		FS: s.o.FS, Dir: s.path(recordsDir), FileBytes: s.room.file, MakeRoom: s.room.release,
+		FS: s.o.FS, Dir: s.path(RecordsDir), FileBytes: s.room.file, MakeRoom: s.room.release,
 	})
 	if err != nil {
 		return err

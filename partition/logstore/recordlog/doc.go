@@ -24,9 +24,9 @@
 // next one begins, and each process begins a file of its own. So only the newest file can have a torn tail, and what a
 // crash has left there is never written over, nor taken for the continuation of later frames.
 //
-// Marks tell a torn tail from damage. A mark is a frame that says how far the log was synced when it was written. A bad
-// frame is damage where a later mark says that it was synced. Damage in the very last writes looks like a torn tail,
-// until the next write or Writer.Seal.
+// Sync points tell a torn tail from damage. A sync point is a frame that says how far the log was synced when it was
+// written. A bad frame is damage where a later sync point says that it was synced. Damage in the very last writes looks
+// like a torn tail, until the next write or Writer.Seal.
 //
 // Rosters tell whom damage has hurt. A roster is a frame that names the partitions of the writes before it, and where
 // each begins. One is written every 16 KiB, and each write stands in two. So Scan knows whose write it can't read, and

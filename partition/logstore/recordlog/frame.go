@@ -22,7 +22,7 @@ type Kind uint8
 
 // The kinds of frames, with the fields that they use beside Partition. The numbers are on disks.
 const (
-	mark Kind = iota + 1 // Index: the position up to which the log was synced
+	syncPoint Kind = iota + 1 // Index: the position up to which the log was synced
 
 	// Entries of a partition, in the order of consensus.Kind: Index, Term and Data. Commit, where not 0, is the
 	// partition's new commit index.

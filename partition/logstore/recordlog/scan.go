@@ -17,7 +17,7 @@ const scanBytes = 1 << 20
 type Loss struct {
 	Position  Position // where the write begins
 	Partition kafka.PartitionNumber
-	// IsAnonymous says that no roster tells whose it was. Then more may be lost, up to the next mark or roster.
+	// IsAnonymous says that no roster tells whose it was. Then more may be lost, up to the next sync point or roster.
 	IsAnonymous bool
 	Err         error // names the place, with ErrDamaged
 }
@@ -120,7 +120,7 @@ func (s *scanner) scan() (whole Position, err error) {
 			s.at, write = whole, nil
 			continue
 		}
-		if f.Kind != mark && f.Kind != roster {
+		if f.Kind != syncPoint && f.Kind != roster {
 			write = append(write, f)
 		}
 		if s.at = f.Place().End(); !last {
@@ -152,18 +152,18 @@ func (s *scanner) next() (f Frame, last bool, err error) {
 	return Frame{}, false, nil
 }
 
-// wasSynced tells whether the frame at the scanner's position had been synced: a later file or a mark says so. A bad
-// frame is damage then, and otherwise the beginning of a torn tail.
+// wasSynced tells whether the frame at the scanner's position had been synced: a later file or a sync point says so. A
+// bad frame is damage then, and otherwise the beginning of a torn tail.
 func (s *scanner) wasSynced() (bool, error) {
 	if s.end != 0 || s.at < s.synced {
 		return true, nil
 	}
-	f, err := s.find(mark, 0, func(f *Frame) bool { return Position(f.Index) > s.at })
+	f, err := s.find(syncPoint, 0, func(f *Frame) bool { return Position(f.Index) > s.at })
 	return f.Kind != 0, err
 }
 
 // skip reports the write that has a bad frame at the scanner's position, and returns where the next one begins. No
-// write is lost where the frame was a mark or a roster.
+// write is lost where the frame was a sync point or a roster.
 func (s *scanner) skip(write Position) (next Position, err error) {
 	loss := Loss{Position: write, Err: s.log.damaged(s.file, s.at, "no valid frame lies here, though one was synced")}
 	f, err := s.find(roster, rosterBytesMax, func(*Frame) bool { return true })
@@ -172,7 +172,7 @@ func (s *scanner) skip(write Position) (next Position, err error) {
 	}
 	if loss.IsAnonymous = f.Kind == 0 || Position(f.Index) > write; loss.IsAnonymous {
 		next = cmp.Or(f.Position, s.fileEnd())
-		if f, err = s.find(mark, 0, func(*Frame) bool { return true }); err != nil {
+		if f, err = s.find(syncPoint, 0, func(*Frame) bool { return true }); err != nil {
 			return 0, err
 		}
 		return min(next, cmp.Or(f.Position, next)), s.lose(loss)

@@ -26,7 +26,7 @@ type Writer struct {
 	limit   int64    // how many bytes the file is to take
 	end     Position // after the last frame
 	written Position // after the last write
-	marked  Position // what the last mark says
+	told    Position // what the last sync point says
 	roster  rosterKeeper
 	// buffer[:filled] are the bytes of the file from start on. Invariant: start is a multiple of blockBytes, and
 	// file.Base + start + filled == end.
@@ -67,7 +67,7 @@ func alignedBuffer(n int) []byte {
 
 // Append adds one write, whose frames all name one partition, and sets their positions. It keeps none of their data.
 func (w *Writer) Append(frames []Frame) error {
-	bytes := 2 * (headerBytes + w.roster.bytesMax()) // for a mark and a roster, before the write and behind it
+	bytes := 2 * (headerBytes + w.roster.bytesMax()) // for a sync point and a roster, before the write and behind it
 	for i := range frames {
 		bytes += frames[i].Place().Bytes()
 	}
@@ -76,7 +76,7 @@ func (w *Writer) Append(frames []Frame) error {
 			return err
 		}
 	}
-	if err := w.mark(); err != nil {
+	if err := w.putSyncPoint(); err != nil {
 		return err
 	}
 	if at := w.end; w.roster.isDue(at) {
@@ -104,26 +104,27 @@ func (w *Writer) list() error {
 	return w.put(&f, true)
 }
 
-// Seal appends a mark and a roster for the last write, where that is synced and has none yet. Until then damage in it
-// passes for a torn tail. It is for a log that gets no more writes for a while; the next one brings a mark by itself.
+// Seal appends a sync point and a roster for the last write, where that is synced and has none yet. Until then damage
+// in it passes for a torn tail. It is for a log that gets no more writes for a while; the next one brings a sync point
+// by itself.
 func (w *Writer) Seal() error {
-	if w.marked >= w.written || !w.IsSynced(w.written) {
+	if w.told >= w.written || !w.IsSynced(w.written) {
 		return nil
 	}
-	if err := w.mark(); err != nil {
+	if err := w.putSyncPoint(); err != nil {
 		return err
 	}
 	return w.list()
 }
 
-// mark says how far the file is synced, where that is news to Scan.
-func (w *Writer) mark() error {
+// putSyncPoint says how far the file is synced, where that is news to Scan.
+func (w *Writer) putSyncPoint() error {
 	synced := Position(w.synced.Load())
-	if synced <= max(w.marked, w.file.Base) || synced.Generation() > 0 {
+	if synced <= max(w.told, w.file.Base) || synced.Generation() > 0 {
 		return nil
 	}
-	w.marked = synced
-	return w.put(&Frame{Kind: mark, Index: uint64(synced)}, true)
+	w.told = synced
+	return w.put(&Frame{Kind: syncPoint, Index: uint64(synced)}, true)
 }
 
 func (w *Writer) put(f *Frame, isLast bool) error {
