@@ -55,12 +55,12 @@ func clean(t *testing.T, s *Store) {
 // diskUse returns the bytes of all files in the folder of the record log, and how many are spares.
 func diskUse(t *testing.T, s *Store) (bytes int64, spares int) {
 	t.Helper()
-	names, err := s.o.FS.List(s.path(RecordsDir))
+	names, err := s.o.FS.List(s.path(recordsDir))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range names {
-		if info, err := s.o.FS.Stat(s.path(RecordsDir, name)); err == nil {
+		if info, err := s.o.FS.Stat(s.path(recordsDir, name)); err == nil {
 			bytes += info.Size()
 		}
 		if strings.HasPrefix(name, "spare-") {

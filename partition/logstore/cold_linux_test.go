@@ -63,7 +63,7 @@ func readPartitions(b *testing.B, s *Store, n int) int64 {
 
 // evict takes the record log out of the page cache.
 func evict(b *testing.B, s *Store) {
-	names, _ := filepath.Glob(s.path(RecordsDir, "*.log"))
+	names, _ := filepath.Glob(s.path(recordsDir, "*.log"))
 	for _, name := range names {
 		f, err := os.Open(name)
 		if err != nil {

@@ -201,6 +201,21 @@ func TestStartOnAFullDisk(t *testing.T) {
 	}
 }
 
+// A start on a full disk that is refused leaves its room to the next one, and not to whoever has filled the disk.
+func TestRefusedStartLeavesBallast(t *testing.T) {
+	d := newTestDisk(512 << 20)
+	s := open(t, sized(d))
+	write(t, s, partition.Write{Partition: 1, Hard: &consensus.HardState{Term: 1}})
+	s.room.look()
+	s.Close()
+	d.free.Store(testForStart << 20)
+	o := sized(d)
+	o.NodeID = 7
+	if _, err := Open(o); err == nil || !d.holds("BALLAST-START") {
+		t.Errorf("no ballast is left, after %v", err)
+	}
+}
+
 // What is kept free suits the disk.
 func TestSizes(t *testing.T) {
 	for _, c := range []struct{ disk, file, memtable, reserve int64 }{

@@ -35,7 +35,10 @@ const (
 	positionBytes  = 8 // less than any batch has
 )
 
-func (s *Store) dumpFile() string { return s.path(RecordsDir, "INDEX-DUMP") }
+// DumpFile is where a data folder has the dump of its index, without which the index can't be made anew.
+const DumpFile = recordsDir + "/INDEX-DUMP"
+
+func (s *Store) dumpFile() string { return s.path(DumpFile) }
 
 // findDump returns the dump that is there. One whose beginning can't be read counts as none.
 func (s *Store) findDump() (d dump) {
@@ -116,7 +119,7 @@ func (c *cleaner) renewDump() (ok bool, err error) {
 		return false, fmt.Errorf("write %s: %w", unfinished, err)
 	}
 	c.dump = d
-	return true, recordlog.SyncDir(s.o.FS, s.path(RecordsDir))
+	return true, recordlog.SyncDir(s.o.FS, s.path(recordsDir))
 }
 
 // removeDump leaves the folder without a dump, after a crash too.
@@ -128,7 +131,7 @@ func (c *cleaner) removeDump() error {
 	}
 	level.Warn(s.o.Logger).Log("msg", "the dump of the index is deleted; a lost index can't be made anew until "+
 		"there is room for the next one", "file", s.dumpFile())
-	return recordlog.SyncDir(s.o.FS, s.path(RecordsDir))
+	return recordlog.SyncDir(s.o.FS, s.path(recordsDir))
 }
 
 func (s *Store) writeDump(name string) (d dump, err error) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -13,8 +15,7 @@ import (
 
 // The folders in a data folder.
 const (
-	// RecordsDir has the record log, and the dump of its index.
-	RecordsDir = "records"
+	recordsDir = "records"
 	// indexDir has the name under which earlier versions look for their database. They find the format there, and so
 	// refuse the data folder, where they would otherwise take it for an empty one.
 	indexDir = "log"
@@ -30,9 +31,8 @@ func (s *Store) lockFile() string { return s.path("LOCK") }
 
 // takeFolder makes the data folder where it is missing, and locks it.
 func (s *Store) takeFolder() error {
-	if isKafkas(s.o.FS, s.o.Dir) {
-		return errors.New("it is Apache Kafka's (it has a meta.properties), whose files troupe can't read; " +
-			"choose a folder for troupe alone")
+	if err := s.checkNotForeign(); err != nil {
+		return err
 	}
 	if err := makeDir(s.o.FS, s.o.Dir); err != nil {
 		return err
@@ -42,18 +42,32 @@ func (s *Store) takeFolder() error {
 		return err
 	}
 	if err != nil {
-		return fmt.Errorf("it is in use by another process (%w)", err)
+		return fmt.Errorf("it is in use by another process (%w); stop that one, or choose another folder", err)
 	}
 	s.lock = lock
 	return nil
 }
 
-// isKafkas tells whether Apache Kafka has formatted a folder. One in which an earlier version of troupe has begun all
-// the same is troupe's as well.
-func isKafkas(fs vfs.FS, dir string) bool {
-	_, kafkas := fs.Stat(fs.PathJoin(dir, "meta.properties"))
-	_, ours := fs.Stat(fs.PathJoin(dir, indexDir))
-	return kafkas == nil && ours != nil
+// checkNotForeign refuses a folder that Apache Kafka has formatted, and one with somebody's files in the place of the
+// index: Pebble deletes what has the names of its own. One in which troupe has begun all the same is troupe's.
+func (s *Store) checkNotForeign() error {
+	names, _ := s.o.FS.List(s.path(indexDir))
+	if _, err := s.o.FS.Stat(s.dumpFile()); err == nil || slices.ContainsFunc(names, isPebbles) {
+		return nil
+	}
+	if _, err := s.o.FS.Stat(s.path("meta.properties")); err == nil {
+		return errors.New("it is Apache Kafka's (it has a meta.properties), whose files troupe can't read; " +
+			"choose a folder for troupe alone")
+	}
+	if len(names) > 0 {
+		return fmt.Errorf("%s has files that are not troupe's; choose a folder for troupe alone", s.path(indexDir))
+	}
+	return nil
+}
+
+// isPebbles tells whether a file is one of those with which Pebble begins a database.
+func isPebbles(name string) bool {
+	return name == "LOCK" || strings.HasPrefix(name, "MANIFEST-") || strings.HasPrefix(name, "marker.")
 }
 
 // makeDir makes a folder that only its owner can enter, and those above it that are missing as the process makes any,

@@ -56,13 +56,16 @@ func TestKafkasFolder(t *testing.T) {
 		f.Close()
 	}
 	format()
+	if err := fs.MkdirAll("data/log", 0o755); err != nil { // which does not make it troupe's
+		t.Fatal(err)
+	}
 	if s, err := Open(small(fs)); err == nil {
 		s.Close()
 		t.Error("the folder is taken")
 	} else if !strings.Contains(err.Error(), "open data folder data: it is Apache Kafka's") {
 		t.Error(err)
 	}
-	if there, err := fs.List("data"); err != nil || len(there) != 1 {
+	if there, err := fs.List("data"); err != nil || len(there) != 2 {
 		t.Errorf("in the folder there are %v, %v", there, err)
 	}
 	if err := fs.RemoveAll("data"); err != nil {
@@ -99,6 +102,26 @@ func TestSomebodysFiles(t *testing.T) {
 		if _, err := fs.Stat(path); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// A folder is left as it is where somebody else has files in the place of the index. Pebble would take one with such a
+// name for its own, and delete it.
+func TestSomebodysLog(t *testing.T) {
+	fs := vfs.NewMem()
+	if err := fs.MkdirAll("data/log", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	overwrite(t, fs, "data/log/20240101.log", 0)
+	before := fs.String()
+	if s, err := Open(small(fs)); err == nil {
+		s.Close()
+		t.Error("the folder is taken")
+	} else if !strings.Contains(err.Error(), "data/log has files that are not troupe's") {
+		t.Error(err)
+	}
+	if fs.String() != before {
+		t.Errorf("the folder has become\n%s", fs)
 	}
 }
 

@@ -78,7 +78,7 @@ func (fs portableFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, _ ...vf
 
 // isOfRecordLog tells whether a path is that of a file of the record log.
 func isOfRecordLog(path string) bool {
-	return filepath.Base(filepath.Dir(path)) == RecordsDir && filepath.Ext(path) == ".log"
+	return filepath.Base(filepath.Dir(path)) == recordsDir && filepath.Ext(path) == ".log"
 }
 
 func TestConformance(t *testing.T) {
@@ -212,7 +212,7 @@ func TestDiskFull(t *testing.T) {
 	for name, hit := range map[string]func(path string) bool{
 		"tables of the index": in(indexDir, ".sst"), "blobs of the index": in(indexDir, ".blob"),
 		"write-ahead log of the index": in(indexDir, ".log"), "manifest of the index": in(indexDir, "MANIFEST"),
-		"record log": in(RecordsDir, ".log"),
+		"record log": in(recordsDir, ".log"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			var full atomic.Bool

@@ -110,7 +110,7 @@ func (s *Store) format() error {
 	b := s.index.db.NewBatch()
 	switch {
 	case len(s.records.Files(0)) > 0 || s.cleaner.dump.exists():
-		return fmt.Errorf("the index knows nothing of the files in %s: %w", s.path(RecordsDir), ErrDamaged)
+		return fmt.Errorf("the index knows nothing of the files in %s: %w", s.path(recordsDir), ErrDamaged)
 	case id.Format == 0:
 		id = s.newIdentity()
 	case s.isOfAnotherNode(&id) && (id.Replica != 0 || id.Format == 1): // a start by mistake leaves the format as it is

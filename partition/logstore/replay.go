@@ -35,7 +35,7 @@ func (x *index) replay(
 	}
 	if reached = max(reached, newest); end < reached {
 		short := fmt.Errorf("a file of %s is missing, or damaged: the log ends at position %x, and had reached %x: %w",
-			RecordsDir, uint64(end), uint64(reached), ErrDamaged)
+			recordsDir, uint64(end), uint64(reached), ErrDamaged)
 		if end < newest { // the rows point to what is gone
 			return 0, short
 		}

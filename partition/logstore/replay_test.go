@@ -207,7 +207,7 @@ func TestDamagedSeal(t *testing.T) {
 	defer s.Close()
 	writeBatches(t, s, 2, 1, 5, 1000)
 	fs = fs.CrashClone(vfs.CrashCloneCfg{})
-	overwrite(t, fs, s.path(RecordsDir, file.Name()), int64(end-file.Base)+56) // in the roster behind the sync point
+	overwrite(t, fs, s.path(recordsDir, file.Name()), int64(end-file.Base)+56) // in the roster behind the sync point
 	next := open(t, roomy(fs))
 	defer next.Close()
 	expectLog(t, next, 2, 5, false)

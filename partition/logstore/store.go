@@ -93,8 +93,8 @@ type Store struct {
 var ErrClosed = errors.New("the store is closed")
 
 // Open opens a data folder, or makes one. It fails where another process uses the folder, where a newer version wrote
-// it, where it belongs to another node or cluster, or to Apache Kafka, where its index is damaged, and where
-// a file is missing that a start has to read.
+// it, where it belongs to another node or cluster, or to Apache Kafka or another program, where its index is damaged,
+// and where a file is missing that a start has to read.
 func Open(o Options) (*Store, error) {
 	o.FS, o.Logger = cmp.Or(o.FS, vfs.Default), cmp.Or(o.Logger, log.NewNopLogger())
 	o.CacheBytes, o.CleanEvery = cmp.Or(o.CacheBytes, 32<<20), cmp.Or(o.CleanEvery, 10*time.Second)
@@ -116,6 +116,9 @@ func Open(o Options) (*Store, error) {
 	}
 	if err != nil {
 		_ = s.Close() // the first error says more
+		if isDamage(err) {
+			err = fmt.Errorf("%w; see `troupe manual failures`", err)
+		}
 		return nil, fmt.Errorf("open data folder %s: %w", o.Dir, err)
 	}
 	return s, nil
@@ -126,11 +129,11 @@ func (s *Store) open(ctx context.Context) (err error) {
 		return err
 	}
 	s.room.size()
-	if err := makeDir(s.o.FS, s.path(RecordsDir)); err != nil {
+	if err := makeDir(s.o.FS, s.path(recordsDir)); err != nil {
 		return err
 	}
 	s.records, err = recordlog.Open(recordlog.Options{
-		FS: s.o.FS, Dir: s.path(RecordsDir), FileBytes: s.room.file, MakeRoom: s.room.release,
+		FS: s.o.FS, Dir: s.path(recordsDir), FileBytes: s.room.file, MakeRoom: s.room.release,
 	})
 	if err != nil {
 		return err
@@ -227,6 +230,9 @@ func (s *Store) closeFiles() error {
 	}
 	if s.index != nil {
 		errs = append(errs, s.index.db.Close())
+	}
+	if s.Err() == nil {
+		s.room.leave()
 	}
 	if s.lock != nil {
 		errs = append(errs, s.lock.Close())

@@ -110,7 +110,7 @@ func damageEntry(t *testing.T, s *Store, fs vfs.FS, p kafka.PartitionNumber, i c
 		t.Fatal(err)
 	}
 	f, _ := s.records.FileOf(position)
-	overwrite(t, fs, s.path(RecordsDir, f.Name()), int64(position-f.Base)+at)
+	overwrite(t, fs, s.path(recordsDir, f.Name()), int64(position-f.Base)+at)
 }
 
 // recordFiles returns the paths of the record log's files, in the order of their positions.
