@@ -71,6 +71,8 @@ func (at nodeAddress) ask(
 		}
 		if at.data != "" {
 			err = fmt.Errorf("%w; name the folder of a running node with --data, and ask as the user that owns it", err)
+		} else {
+			err = fmt.Errorf("%w; name the admin address of a running node with --admin", err)
 		}
 		return 0, nil, fmt.Errorf("no node answers %s: %w", at, err)
 	}

@@ -265,7 +265,7 @@ func (b *broker) printStatus(s *clusterStatus) error {
 	if s.Metadata != nil {
 		for _, v := range s.Metadata.Voters {
 			if v.Node < 0 {
-				rows = append(rows, []any{"-", "of a store that is gone", "-", "fenced", "voter", "?"})
+				rows = append(rows, []any{"-", "of a folder that is gone", "-", "fenced", "voter", "?"})
 			}
 		}
 	}

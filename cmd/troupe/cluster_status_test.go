@@ -69,12 +69,12 @@ func TestClusterStatus(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = `cluster the-cluster
-NODE  ADDRESS                  RACK  STATE   METADATA    LAG
-1     h:9091                   east  live    voter       1
-2     h:9092                   -     live    controller  0
-3     -                        -     fenced  voter       ?
-4     h:9094                   -     live    observer    12
--     of a store that is gone  -     fenced  voter       ?
+NODE  ADDRESS                   RACK  STATE   METADATA    LAG
+1     h:9091                    east  live    voter       1
+2     h:9092                    -     live    controller  0
+3     -                         -     fenced  voter       ?
+4     h:9094                    -     live    observer    12
+-     of a folder that is gone  -     fenced  voter       ?
 partitions 4  leaderless 1  under-replicated 1  reassignments 1
 leaderless:
   t-2

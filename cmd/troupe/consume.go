@@ -30,6 +30,7 @@ type consuming struct {
 	timeout                              time.Duration
 	there                                int32           // how many partitions the topic has
 	assigned                             context.Context // is done once the group has first said what to read
+	wasUnknown                           bool            // a broker has not known the topic
 	unread                               []int32         // see noteUnread
 }
 
@@ -231,14 +232,14 @@ func (q *consuming) poll(ctx context.Context, client *kgo.Client, records int) (
 		fetches = client.PollRecords(ctx, records)
 		q.noteUnread(fetches)
 		if slices.ContainsFunc(fetches.Errors(), isOfUnknownTopic) {
-			unknown++
+			unknown, q.wasUnknown = unknown+1, true
 		}
 		isNews := func(e kgo.FetchError) bool { return !isAskedAgain(e) }
 		switch {
 		case fetches.NumRecords() > 0 || ctx.Err() != nil || slices.ContainsFunc(fetches.Errors(), isNews):
 			return fetches, ctx.Err() != nil && fetches.NumRecords() == 0
 		case unknown > unknownMax:
-			return kgo.NewErrFetch(fmt.Errorf("it is deleted: %w", kerr.UnknownTopicID)), false
+			return kgo.NewErrFetch(errDeleted), false
 		}
 		select { // the client makes no pause after errors that it hands out
 		case <-ctx.Done():
@@ -252,6 +253,8 @@ const (
 	// unknownMax is how often brokers may not know the topic, as where it is new, before it counts as deleted.
 	unknownMax = 8
 )
+
+var errDeleted = errors.New("it is deleted")
 
 func isOfUnknownTopic(e kgo.FetchError) bool { return errors.Is(e.Err, kerr.UnknownTopicID) }
 
@@ -310,10 +313,12 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 	out := bufio.NewWriter(b.c.out)
 	reading, end := context.WithCancel(ctx)
 	defer end()
-	unheard := b.c.hintLater(q.silence())
+	const waiting = "group %s has not said yet what to read; it waits for members that come or have died"
+	unassigned, unheard := b.c.hintLater(fmt.Sprintf(waiting, q.group)), b.c.hintLater(q.silence())
+	defer unassigned.Stop()
 	defer unheard.Stop()
-	unheard.Reset(joinWithin)
-	defer q.onceAssigned(func() { unheard.Reset(hintAfter) })()
+	unheard.Reset(math.MaxInt64)
+	defer q.onceAssigned(func() { unassigned.Stop(); unheard.Reset(hintAfter) })()
 	go q.watchLeaders(reading, client, b.lookout)
 	for left := cmp.Or(q.count, math.MaxInt); left > 0; {
 		fetches, over := q.poll(reading, client, min(left, 10_000))
@@ -396,8 +401,13 @@ func (q *consuming) isRead(ctx context.Context, client *kgo.Client) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()
+	if q.wasUnknown {
+		ctx = kadm.WithAuthorizedOps(ctx) // so a broker is asked, and not the client's cache
+	}
 	t, err := lookUp(ctx, kadm.NewClient(client), q.topic)
-	if err != nil {
+	if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
+		return refusal("topic "+q.topic, errDeleted, "")
+	} else if err != nil {
 		return fmt.Errorf("there may be more records: %w", err)
 	}
 	answers := map[int32]bool{-1: false} // by leader; the client may have named them from its cache

@@ -276,26 +276,16 @@ func TestOnlyReplicaIsIncomplete(t *testing.T) {
 	}
 }
 
-// A consumer that waits out errors does not wait for a topic that is deleted.
+// A consumer that waits out errors does not wait for a topic that is deleted, nor end as if it had read all of it.
 func TestConsumeEndsWithItsTopic(t *testing.T) {
 	ctx, c, _ := oneNode(t)
-	ended := make(chan string, 1)
-	go func() {
-		code, _, stderr := troupe(t, "", "consume", "orders", "--from-beginning", "-b", c.kafka[0])
-		ended <- fmt.Sprint(code, " ", stderr)
-	}()
-	c.until(ctx, "it does not fetch", func() bool {
-		return strings.Contains(c.servers[0].get(t, "/metrics"), `troupe_requests_total{api="Fetch"`)
-	})
-	if code, _, stderr := troupe(t, "", "topic", "delete", "orders", "-b", c.kafka[0]); code != exitOK {
-		t.Fatal(stderr)
-	}
-	select {
-	case said := <-ended:
-		if !strings.HasPrefix(said, fmt.Sprint(exitFailed, " ")) || !strings.Contains(said, "orders") {
-			t.Errorf("it ends with %s", said)
+	for topic, timeout := range map[string]string{"orders": "0", "payments": "1500ms"} {
+		deleting := &firstWrite{before: func() { troupe(t, "", "topic", "delete", topic, "-b", c.kafka[0]) }}
+		var stderr processLog
+		args := []string{"consume", topic, "--from-beginning", "--timeout", timeout, "-b", c.kafka[0]}
+		if code := run(ctx, args, nil, deleting, &stderr); code != exitFailed ||
+			!strings.Contains(stderr.String(), topic+": it is deleted") {
+			t.Errorf("with --timeout %s it ends with %d: %s", timeout, code, &stderr)
 		}
-	case <-ctx.Done():
-		t.Fatal("it goes on")
 	}
 }

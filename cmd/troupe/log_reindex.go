@@ -46,11 +46,12 @@ recover.`,
 }
 
 func reindex(c *console, data string, acceptLoss bool) error {
-	records, err := os.Stat(filepath.Join(data, logstore.RecordsDir)) // the store would make it
+	dump, err := os.Stat(filepath.Join(data, logstore.DumpFile)) // first: the store would write into any folder
 	if err != nil {
-		return fmt.Errorf("%w; name the node's data folder with --data", err)
+		return fmt.Errorf("%w; name the node's data folder with --data. If this is it, see 'troupe manual failures'",
+			err)
 	}
-	if !isOwner(records) {
+	if !isOwner(dump) {
 		return fmt.Errorf("%s belongs to another user, whose node could not open the new index; run this as that user",
 			data)
 	}

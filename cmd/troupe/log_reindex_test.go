@@ -17,6 +17,14 @@ func TestReindex(t *testing.T) {
 		}
 	}
 	expect(exitFailed, "name the node's data folder", "", "log", "reindex", "--data", filepath.Join(dir, "typo"))
+	foreign := t.TempDir()
+	if err := os.Mkdir(filepath.Join(foreign, "records"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	expect(exitFailed, "name the node's data folder", "", "log", "reindex", "--data", foreign)
+	if there, _ := os.ReadDir(foreign); len(there) != 1 {
+		t.Errorf("in somebody's folder there are %v", there)
+	}
 	server := launch(t, anyPorts(dir)...)
 	expect(exitOK, "orders", "", "topic", "create", "orders", "-b", server.kafka)
 	expect(exitOK, "", "one espresso\n", "produce", "orders", "-b", server.kafka)
@@ -33,9 +41,9 @@ func TestReindex(t *testing.T) {
 		}
 	}
 	expect(exitFailed, "`troupe log reindex --data "+dir+"`", "", append([]string{"server"}, anyPorts(dir)...)...)
-	if records := filepath.Join(dir, "records"); os.Chown(records, os.Geteuid()+1, -1) == nil { // only root may
+	if dump := filepath.Join(dir, "records", "INDEX-DUMP"); os.Chown(dump, os.Geteuid()+1, -1) == nil { // only root may
 		expect(exitFailed, "run this as that user", "", "log", "reindex", "--data", dir)
-		if err := os.Chown(records, os.Geteuid(), -1); err != nil {
+		if err := os.Chown(dump, os.Geteuid(), -1); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -68,15 +68,16 @@ func TestPager(t *testing.T) {
 
 // A person who waits at a terminal is told for what, and how to end.
 func TestHints(t *testing.T) {
-	server := launch(t, anyPorts(t.TempDir())...)
+	server := launch(t, anyPorts(t.TempDir(), "--set", "group.initial.rebalance.delay.ms=60000")...)
 	if code, _, stderr := troupe(t, "a\n", "produce", "orders", "-b", server.kafka); code != exitOK {
 		t.Fatal(stderr)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for command, want := range map[string]string{
-		"produce orders": "each line is a record; Ctrl+D ends",
-		"consume orders": "no new record has come yet; --from-beginning shows older ones, Ctrl+C ends",
+		"produce orders":      "each line is a record; Ctrl+D ends",
+		"consume orders":      "no new record has come yet; --from-beginning shows older ones, Ctrl+C ends",
+		"consume orders -g g": "group g has not said yet what to read; it waits for members that come or have died",
 	} {
 		screen, shown, _ := terminal(t, 80)
 		running, stop := context.WithCancel(ctx)
@@ -91,6 +92,36 @@ func TestHints(t *testing.T) {
 			t.Errorf("%s ends with %d: %s", command, got, shown)
 		}
 	}
+}
+
+// A person who ends a producer is told that it waits for what is not acknowledged yet.
+func TestProduceSaysWhyItDoesNotEnd(t *testing.T) {
+	server := launch(t, anyPorts(t.TempDir())...)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	screen, shown, _ := terminal(t, 80)
+	lines, typed := io.Pipe()
+	defer typed.Close()
+	running, interrupt := context.WithCancel(ctx)
+	ended := make(chan int, 1)
+	go func() {
+		ended <- run(running, []string{"produce", "orders", "-b", server.kafka}, lines, screen, screen)
+	}()
+	expect := func(want string) {
+		t.Helper()
+		(&testCluster{t: t}).until(ctx, "it does not say: "+want,
+			func() bool { return strings.Contains(shown.String(), want) })
+	}
+	_, _ = typed.Write(nil) // it reads once it is connected
+	if err := server.cmd.Process.Signal(unix.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	_, _ = io.WriteString(typed, "one espresso\n")
+	expect("it is tried again")
+	interrupt()
+	expect("waiting up to 10s for acknowledgements")
+	_ = server.cmd.Process.Signal(unix.SIGCONT)
+	<-ended
 }
 
 // A person who waits for a node that is frozen is told for which one.

@@ -146,6 +146,9 @@ func printAlike(w io.Writer, what string, n int, said func(i int) (name, words s
 func describeLost(l *cluster.LostPartition) string {
 	words := describeGone(l.Gone)
 	switch {
+	case l.Empty && strings.HasPrefix(l.Partition, metadata.MetadataTopic+"-"):
+		words += "  this node has nothing of it: recover it on a node that has, or else begin\n" +
+			"    a new cluster with an empty data folder\n"
 	case l.Empty:
 		words += "  kept: nothing, this node has nothing of it; name it or its topic to recover it\n"
 	case l.LogStart == l.LogEnd, l.Incomplete: // whose commit index is one of long ago
@@ -254,7 +257,7 @@ func recordsOf(partition string, start, end int64) string {
 // describeGone names replicas by their nodes, one in a line.
 func describeGone(gone []cluster.GoneReplica) (lines string) {
 	for _, g := range gone {
-		word := "a replica of a store that is gone"
+		word := "the replica in a data folder that is gone or replaced"
 		if g.Node != nil {
 			word = fmt.Sprintf("the replica on node %d", *g.Node)
 		}

@@ -193,6 +193,10 @@ func (p *producing) run(ctx context.Context, record func(line string) (*kgo.Reco
 			open = false
 		}
 	}
+	if ctx.Err() != nil {
+		const waiting = "waiting up to %v for acknowledgements; Ctrl+C again ends"
+		defer p.b.c.hintLater(fmt.Sprintf(waiting, p.patience)).Stop()
+	}
 	flushed := p.client.Flush(publishing)
 	select {
 	case bad = <-broken:

@@ -537,6 +537,14 @@ func TestRecoverWithoutOnlyReplica(t *testing.T) {
 	}
 }
 
+// An operator is not advised to recover metadata of which nothing is there, which would be refused.
+func TestDescribeEmptyMetadata(t *testing.T) {
+	said := describeLost(&cluster.LostPartition{Partition: "__cluster_metadata-0", Empty: true})
+	if strings.Contains(said, "name it") || !strings.Contains(said, "empty data folder") {
+		t.Error(said)
+	}
+}
+
 // Partitions of which the same is to be said are named together, in lines that a terminal of 80 columns shows.
 func TestWhatIsLostIsSaidOnce(t *testing.T) {
 	gone := []cluster.GoneReplica{
