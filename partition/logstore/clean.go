@@ -24,6 +24,8 @@ const (
 	dumpsFreed = 50
 	// damagedRounds is after how many rounds damaged files are tried again, so that replicas hear of the damage again.
 	damagedRounds = 60
+	// quietBytes is how little a log grows in a round whose last block may still have writes of the round before.
+	quietBytes = 8 << 10
 )
 
 // A cleaner gives back the space of what the index no longer points to. It frees the files in which nothing is needed,
@@ -38,12 +40,13 @@ type cleaner struct {
 	fetched   fetchCounts
 	damagedAt atomic.Uint64 // the position of the last damaged entry that was met in generation 0
 
-	round   sync.Mutex // held during a round
-	mu      sync.Mutex // held by who copies entries or frees a file
-	rounds  int
-	copiers map[int]*recordlog.Writer
-	moves   []recordlog.Frame // of runs that are copied, and not yet moved in the index
-	buffer  []byte
+	round    sync.Mutex // held during a round
+	mu       sync.Mutex // held by who copies entries or frees a file
+	rounds   int
+	surveyed recordlog.Position // where the log ended in the last round
+	copiers  map[int]*recordlog.Writer
+	moves    []recordlog.Frame // of runs that are copied, and not yet moved in the index
+	buffer   []byte
 	// See pace: how much the present step has copied, since when, and where the log ended at the last rest.
 	unpaced        int64
 	stepBegan      time.Time
@@ -183,7 +186,12 @@ func (c *cleaner) passOver(f recordlog.File, err error) error {
 // worth cleaning.
 func (c *cleaner) survey() (share float64, err error) {
 	s := c.store
-	if proper := s.records.Files(0); len(proper) > 0 && s.index.savedUpto() < proper[len(proper)-1].Base {
+	// The last block of a quiet log may be lost together with the sync point in it. Then only the index knows of the
+	// writes there.
+	saved, applied := s.index.savedUpto(), s.index.appliedUpto()
+	isQuiet := saved < applied && applied-c.surveyed < quietBytes
+	c.surveyed = applied
+	if proper := s.records.Files(0); isQuiet || len(proper) > 0 && saved < proper[len(proper)-1].Base {
 		if err := s.save(); err != nil {
 			return 0, err
 		}

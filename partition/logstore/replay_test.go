@@ -194,6 +194,39 @@ func TestDamageInTheLastWrite(t *testing.T) {
 	}
 }
 
+// The last block of a quiet log holds its last writes, and the sync point behind them. Where all of it is lost the
+// index still knows that they were there.
+func TestLastBlockIsLost(t *testing.T) {
+	const block = 4096
+	fs := vfs.NewCrashableMem()
+	s := open(t, roomy(fs))
+	defer s.Close()
+	writeBatches(t, s, 4, 1, 20, 1000)
+	clean(t, s)
+	last := consensus.Index(20)
+	for last == 20 || s.index.appliedUpto()%block < 1000 || s.index.appliedUpto()%block > 2000 {
+		last++
+		writeBatches(t, s, 4, last, last, 100)
+	}
+	clean(t, s)
+	clean(t, s)
+	file, _ := s.records.FileOf(s.index.appliedUpto())
+	fs = fs.CrashClone(vfs.CrashCloneCfg{})
+	f, err := fs.OpenReadWrite(s.path(recordsDir, file.Name()), vfs.WriteCategoryUnspecified)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = f.WriteAt(make([]byte, block), int64(s.index.appliedUpto()-file.Base)/block*block)
+	if err = errors.Join(err, f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	next := open(t, roomy(fs))
+	defer next.Close()
+	if _, err := next.Entries(4, last, last+1, 1); !errors.As(err, new(*partition.Damage)) {
+		t.Errorf("the last entry is read with %v", err)
+	}
+}
+
 // What seals the log of a store that is closed is no write, and its damage costs nothing.
 func TestDamagedSeal(t *testing.T) {
 	fs := vfs.NewCrashableMem()
