@@ -44,7 +44,7 @@ func (r *Reader) Read(replica *actor.PID, m *messages.ReadCold) {
 		if err != nil {
 			return nil, err
 		}
-		if large := b; len(b) < cap(b)/4 { // an answer's credits count its bytes, and not the room behind them
+		if large := b; len(b) < cap(b)/4*3 { // an answer's credits count its bytes, and not the room behind them
 			b = slices.Clone(b)
 			actors.GiveBuffer(large)
 		}

@@ -1,0 +1,101 @@
+package supervisor_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+	"net"
+	"runtime"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/supervisor"
+	"troupe/supervisor/troupetest"
+)
+
+const coldRecordBytes = 500_000
+
+// coldNode starts a node with two partitions, of which nothing is in memory. Each has so many records, all of whose
+// bytes are 'a' in the first, and 'b' in the second.
+func coldNode(t *testing.T, records int) *supervisor.Node {
+	dir := "data.dir=" + t.TempDir()
+	n := troupetest.Start(t, dir)
+	c := client(t, n, byHand(), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	if _, err := kadm.NewClient(c).CreateTopic(testContext(t), 2, 1, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 2 * records {
+		value := bytes.Repeat([]byte{byte('a' + i%2)}, coldRecordBytes)
+		r := &kgo.Record{Topic: "orders", Partition: int32(i % 2), Value: value}
+		if err := c.ProduceSync(testContext(t), r).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Close()
+	troupetest.Stop(t, n)
+	return troupetest.Start(t, dir)
+}
+
+// beginFetch asks for a partition, and returns the rest of the answer once the node writes that.
+func beginFetch(t *testing.T, n *supervisor.Node, partition, maxBytes int32) io.Reader {
+	t.Helper()
+	q, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.PartitionMaxBytes = partition, maxBytes
+	q.Version = 11
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	for c := connect(t, n).(*net.TCPConn); ; {
+		var length int32
+		_ = c.SetReadBuffer(256 << 10) // which else grows, and takes the whole answer
+		_, _ = c.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1))
+		if err := binary.Read(c, binary.BigEndian, &length); err != nil {
+			t.Fatal(err)
+		}
+		answer := io.LimitReader(c, int64(length))
+		if length > coldRecordBytes {
+			return answer
+		}
+		_, _ = io.Copy(io.Discard, answer) // the partition is not loaded yet
+	}
+}
+
+// The buffer of an answer that a client is slow to read is not used for another client's meanwhile.
+func TestSlowReaderGetsItsOwnRecords(t *testing.T) {
+	const records, maxBytes = 16, 8 << 20
+	n := coldNode(t, records)
+	slow := []io.Reader{beginFetch(t, n, 0, maxBytes), beginFetch(t, n, 0, maxBytes)}
+	for range 4 {
+		if _, err := io.Copy(io.Discard, beginFetch(t, n, 1, maxBytes)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, answer := range slow {
+		got, err := io.ReadAll(answer)
+		if own := bytes.Count(got, []byte{'a'}); err != nil || own < records*coldRecordBytes {
+			t.Errorf("%d of %d bytes are its own: %v", own, len(got), err)
+		}
+	}
+}
+
+// Answers that nobody reads hold about as much memory as they have bytes, which is what their credits count. A client
+// chooses by its limit how large a buffer they are read into.
+func TestUnreadAnswersHoldLittleMore(t *testing.T) {
+	const records, answers = 11, 10
+	n := coldNode(t, records)
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.GC() // which empties the pools
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	before := heap()
+	for range answers {
+		beginFetch(t, n, 0, 8<<20+1)
+	}
+	if held := heap() - before; held > 2*answers*records*coldRecordBytes {
+		t.Errorf("answers of %d bytes hold %d", answers*records*coldRecordBytes, held)
+	}
+}
