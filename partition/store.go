@@ -101,6 +101,13 @@ type Damage struct {
 	Err   error // says where the entry lies
 }
 
+// IsCopy tells whether an entry is the damaged one, as far as that is known. Index and term do not always say so:
+// replicas that have lost their memory can elect two leaders of a term.
+func (d *Damage) IsCopy(e consensus.Entry) bool {
+	return e.Index == d.Index && e.Term == d.Term &&
+		(d.Batch == nil || len(e.Data) == len(d.Batch) && record.Batch(e.Data).CRC() == d.Batch.CRC())
+}
+
 // Error names the entry and its place.
 func (d *Damage) Error() string {
 	what := fmt.Sprintf("entry %d of partition number %d", d.Index, d.Partition)

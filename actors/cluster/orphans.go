@@ -47,6 +47,20 @@ func (p *partitions) dropOrphans(self *actor.PID) {
 	}
 }
 
+// rename has a replica begin again under the raft id of its successor, with its data, as a restart of the node would.
+// That is for one that asked for a new id while it was incomplete, and was whole after a restart. Its leader keeps it
+// until the successor has the log, and the successor would wait for it to go.
+func (p *partitions) rename(ctx actor.Context, number kafka.PartitionNumber, r *running) {
+	view := p.router.View()
+	next, isWanted := replicaOn(view.Image, number, p.nodeID)
+	l, _ := view.LeaderOf(number)
+	if view.Complete && isWanted && r.raftID != 0 && !r.ended && slices.Contains(l.Learners, next.RaftID) &&
+		slices.Contains(l.Voters, r.raftID) {
+		r.renamed = true
+		ctx.Stop(r.pid)
+	}
+}
+
 // isDispensable tells whether a replica that the metadata does not name can go, with its data: the partition is gone,
 // or its leader's configuration stands for good and has nobody whom the metadata does not name. What the metadata says
 // alone is not enough: a leader that has not heard of it yet may have given the vote to a replica that should not have

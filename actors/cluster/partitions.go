@@ -65,6 +65,7 @@ type running struct {
 	config  partition.Config
 	members *messages.Members
 	ended   bool // it has failed for good
+	renamed bool // it is stopped, to begin again under the raft id that the metadata has for it (rename)
 }
 
 // What the parent of the replicas hears.
@@ -322,7 +323,7 @@ func (p *partitions) setMembers(ctx actor.Context, r *running, m *messages.Membe
 func (p *partitions) stopOthers(ctx actor.Context, wanted map[kafka.PartitionNumber]wantedPartition) {
 	p.departing = false
 	for _, number := range slices.SortedFunc(maps.Keys(p.running), cmp.Compare) {
-		if _, ok := wanted[number]; ok || number == kafka.MetadataPartition {
+		if _, ok := wanted[number]; ok || number == kafka.MetadataPartition || p.running[number].renamed {
 			continue
 		}
 		r := p.running[number]
@@ -336,6 +337,7 @@ func (p *partitions) stopOthers(ctx actor.Context, wanted map[kafka.PartitionNum
 			if name, ok := view.Image.NameOf(number); ok {
 				p.setMembers(ctx, r, membersOf(view.Image.Partition(name)))
 			}
+			p.rename(ctx, number, r)
 			continue
 		}
 		delete(p.running, number)
@@ -425,11 +427,18 @@ func (p *partitions) terminated(ctx actor.Context, pid *actor.PID) {
 		return
 	}
 	for number, r := range p.running {
-		if r.pid.Id == pid.Id && !p.ending {
-			r.ended = true
-			p.lags.forget(number)
-			ctx.Send(p.directory, messages.InService(number, p.nodeID, false))
+		if r.pid.Id != pid.Id || p.ending {
+			continue
 		}
+		p.lags.forget(number)
+		if r.renamed {
+			delete(p.running, number)
+			p.orphans = append(p.orphans, number) // where it is not wanted any more by now
+			p.reconcile(ctx)
+			return
+		}
+		r.ended = true
+		ctx.Send(p.directory, messages.InService(number, p.nodeID, false))
 	}
 }
 

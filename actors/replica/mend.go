@@ -99,7 +99,7 @@ func (r *replica) giveEntries(m *messages.ReadEntries) {
 	r.o.Reader.work(number, m.Reply, func() (any, error) {
 		entries, err := store.Entries(number, m.Index, math.MaxInt64, mendBytes)
 		if errors.Is(err, partition.ErrCompacted) || errors.As(err, new(*partition.Damage)) ||
-			err == nil && entries[0].Term != m.Term {
+			err == nil && (len(entries) == 0 || entries[0].Term != m.Term) {
 			return &messages.Entries{Index: m.Index}, nil
 		}
 		return &messages.Entries{Index: m.Index, Entries: entries}, err
@@ -113,7 +113,7 @@ func (r *replica) takeCopies(answer *messages.Reply) {
 	if !ok || m == nil || m.isStoring || got.Index != m.Index {
 		return
 	}
-	if len(got.Entries) == 0 {
+	if len(got.Entries) == 0 || !m.IsCopy(got.Entries[0]) {
 		m.denied[from] = true
 		return
 	}

@@ -2,9 +2,11 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
+	"troupe/partition"
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
 )
@@ -67,4 +69,47 @@ func TestSurvivorLosesTheWriteOfItsRecovery(t *testing.T) {
 	s.until("the others miss it", func() bool { return len(x.leader().InSync) == 2 })
 	damaged.boot()
 	s.until("all are in sync", x.inSync)
+}
+
+// A replica asks for a new raft id, since nobody gives a copy of its damaged entry, and its node ends before it hears
+// the answer. At the next start it is whole, under its old id, before it hears of the new one. The partition does not
+// stay without it.
+func TestRenewedAndThenWhole(t *testing.T) {
+	calmSeeds(t, simShape{nodes: 4, stepsMax: 2_000_000}, func(t *testing.T, s *simulation) {
+		s.serve()
+		s.ask(simOrdersOn(1, 1, 2, 3))
+		x, n := &simRecovered{s: s, survivor: s.nodes[0]}, s.nodes[2]
+		s.until("the topic has its replicas", x.inSync)
+		x.number = x.row().Number
+		held := &partition.Stored{}
+		for held.Last%2 == 0 { // at an even index the header of a damaged batch stays, and a start needs no more
+			x.write()
+			s.pass(50 * time.Millisecond)
+			held, _ = n.store.Load(x.number)
+		}
+		n.crash()
+		s.until("the others miss it", func() bool { return len(x.leader().InSync) == 2 })
+		s.pass(5 * time.Second)
+		n.store.SaveCheckpoint(x.number, nil) // with which it might not read the entry
+		whole, _ := n.store.Entries(x.number, held.Last, held.Last+1, 1)
+		for _, other := range s.nodes[:3] {
+			other.store.Damage(x.number, held.Last)
+		}
+		n.boot()
+		isRenewed := func(on *simNode) bool {
+			row := on.tree.Router.View().Image.Partition(kafka.TopicPartition{Topic: "orders"})
+			return row != nil && row.Replicas[2].RaftID != 3
+		}
+		s.until("it is renewed", func() bool { return slices.ContainsFunc(s.nodes, isRenewed) })
+		n.crash()
+		for _, other := range s.nodes[:3] {
+			if err := other.store.Mend(x.number, whole); err != nil {
+				t.Fatal(err)
+			}
+		}
+		n.boot()
+		s.until("its successor votes", func() bool {
+			return isRenewed(x.survivor) && slices.Contains(x.leader().Voters, x.row().Replicas[2].RaftID) && x.inSync()
+		})
+	})
 }
