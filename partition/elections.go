@@ -17,9 +17,7 @@ func (p *Partition) Step(m *pb.Message) {
 	case m.GetType() == pb.MsgSnap || m.GetTo() != p.o.RaftID: // that may be for an earlier replica of this node
 		return
 	case isWakeUp(m):
-		if p.replica.IsLeader() { // a follower that is woken would miss its leader, which sleeps
-			p.Wake()
-		}
+		p.takeWakeUp()
 		return
 	}
 	for _, e := range m.GetEntries() {

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"slices"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -47,7 +48,11 @@ func (p *Partition) Wake() {
 
 // AwaitFirst has a replica of a new partition sleep until it is asked for its vote by the first one, which does so as
 // soon as it has begun. Thousands that begin at once would otherwise not wait long enough for that, and ask each other.
-func (p *Partition) AwaitFirst() { p.asleep = true }
+// The first one may have asked before this one was there. So it gets a wake-up, and asks again.
+func (p *Partition) AwaitFirst() {
+	p.asleep = true
+	p.sendWakeUp(p.o.Founding[0])
+}
 
 // Tick advances raft's logical clock. The only voter of a partition without learners needs no ticks, and neither does
 // who sleeps.
@@ -123,24 +128,40 @@ func (p *Partition) wakes(m *pb.Message) bool {
 	return true
 }
 
-// wakeLeader sends a wake-up to the other voters when a candidate asks this replica for its vote; only the leader acts
-// on it. The leader may be cut off from the candidate alone. Asleep it would not find out that it is replaced, and
-// would not keep up the lease by which its followers refuse their votes.
+// wakeLeader sends a wake-up to the other voters when a candidate asks this replica for its vote. The leader may be cut
+// off from the candidate alone. Asleep it would not find out that it is replaced, and would not keep up the lease by
+// which its followers refuse their votes. A candidate with an empty log can't replace a leader that sleeps: that one
+// has committed an entry.
 func (p *Partition) wakeLeader(m *pb.Message) {
-	if t := m.GetType(); t != pb.MsgPreVote && t != pb.MsgVote || p.replica.IsLeader() {
+	if t := m.GetType(); t != pb.MsgPreVote && t != pb.MsgVote || p.replica.IsLeader() || m.GetLogTerm() == 0 {
 		return
 	}
 	for _, id := range p.state.configuration.Voters {
 		if id != p.o.RaftID && id != m.GetFrom() {
-			p.out.Messages = append(p.out.Messages, &pb.Message{
-				Type: pb.MsgHeartbeatResp.Enum(), To: &id, From: &p.o.RaftID, Reject: new(true),
-			})
+			p.sendWakeUp(id)
 		}
 	}
 }
 
-// isWakeUp tells whether a message is one of wakeLeader. Raft has none that says no to a heartbeat, and never sees it.
+func (p *Partition) sendWakeUp(to uint64) {
+	p.out.Messages = append(p.out.Messages, &pb.Message{
+		Type: pb.MsgHeartbeatResp.Enum(), To: &to, From: &p.o.RaftID, Reject: new(true),
+	})
+}
+
+// isWakeUp tells whether a message is one of sendWakeUp. Raft has none that says no to a heartbeat, and never sees it.
 func isWakeUp(m *pb.Message) bool { return m.GetType() == pb.MsgHeartbeatResp && m.GetReject() }
+
+// takeWakeUp wakes the leader, and has the first replica of a new partition ask for votes. A follower that is woken
+// would miss its leader, which sleeps.
+func (p *Partition) takeWakeUp() {
+	switch {
+	case p.replica.IsLeader():
+		p.Wake()
+	case p.IsNew() && slices.Index(p.o.Founding, p.o.RaftID) == 0:
+		p.Campaign()
+	}
+}
 
 // observeAfterWake keeps the time for which a leader slept from counting as its followers' lag: all replicas on live
 // nodes had everything, and nothing came since.

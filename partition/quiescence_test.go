@@ -104,8 +104,22 @@ func TestVoteWakesTheLeader(t *testing.T) {
 	}
 	c.give(&pb.Message{
 		Type: pb.MsgVote.Enum(), From: new(uint64(2)), To: new(uint64(3)), Term: new(uint64(h.p.Epoch() + 1)),
+		LogTerm: new(uint64(h.p.Epoch())), Index: new(uint64(h.p.replica.Last())),
 	})
 	if c.settle(); h.p.IsAsleep() {
 		t.Error("the leader sleeps on")
+	}
+}
+
+// The first replica of a new partition has asked for votes before the others were there. It leads as soon as one is,
+// without a tick.
+func TestLateReplicaWakesTheFirst(t *testing.T) {
+	c := newCluster(t, 3, 3)
+	first := c.node(1)
+	first.p.Campaign()
+	first.p.Ready(first.now) // whose messages are lost
+	c.node(2).p.AwaitFirst()
+	if c.settle(); !first.p.serving {
+		t.Error("nobody leads")
 	}
 }

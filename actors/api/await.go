@@ -63,12 +63,12 @@ func everywhere(all bool, here func(*topology.View) bool) func(*topology.View) b
 
 // areLed tells whether all partitions of the topics have leaders. A topic that is gone is not waited for.
 func areLed(v *topology.View, topics []kafka.TopicID) bool {
-	for _, id := range topics {
+	for _, id := range slices.Backward(topics) { // the last ones are led last, and it is asked with each new leader
 		t := v.Image.TopicByID(id)
 		if t == nil {
 			continue
 		}
-		for _, p := range t.Partitions {
+		for _, p := range slices.Backward(t.Partitions) {
 			if _, ok := v.LeaderOf(p.Number); !ok {
 				return false
 			}

@@ -23,7 +23,7 @@ const (
 // over and over, and nodes are so busy with it that they take each other for dead. All nodes begin with the lowest
 // numbers of those that may find a leader, so that the replicas of a partition begin together.
 //
-// The bound is worth its code. Three nodes on two cores lead 5,000 new partitions after 5.0 to 5.6 s with it, and after
+// The bound is worth its code. Three nodes on two cores led 5,000 new partitions after 5.0 to 5.6 s with it, and after
 // 8 to 20 s without. Campaigns that are staggered by a millisecond each take 5.9 s, but don't slow down with the
 // machine: on one core they were not done after 30 s, and the bound was after 13.
 type beginners struct {

@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// A partition that is new has no leader whom anybody could wait for: its first replica asks for votes until it
-	// leads, at growing intervals, since the others may not have heard of the partition yet.
-	foundingPause    = 10 * time.Millisecond
+	// A partition that is new has no leader whom anybody could wait for. Its first replica asks for votes when it
+	// begins, and when another one does (Partition.AwaitFirst). In case that is lost it asks at growing intervals too,
+	// until it has won the pre-vote. With a first pause of 10 ms, thousands of new partitions sent twice the messages.
+	foundingPause    = 200 * time.Millisecond
 	foundingPauseMax = time.Second
 	// foundingPatience is how long the others wait for it, as long as its node is there.
 	foundingPatience = 3 * time.Second
@@ -111,9 +112,9 @@ func (r *replica) after(d time.Duration, do func()) {
 	r.o.System.After(d, r.self, &actors.Task{Of: r, Do: do})
 }
 
-// campaign asks for votes where nobody leads, and where nobody does after a pause does so again; 0 for never.
+// campaign asks for votes where nobody leads, and after a pause does so again while the partition is new; 0 for never.
 func (r *replica) campaign(pause time.Duration) {
-	if r.p == nil || r.leader != 0 || r.leaving {
+	if r.p == nil || r.leader != 0 || r.leaving || pause > 0 && !r.p.IsNew() {
 		return
 	}
 	if left := electionPause - r.o.System.Now().Sub(r.solicited); left > 0 {

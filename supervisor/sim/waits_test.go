@@ -103,7 +103,7 @@ func TestNodeThatWasLeftBehind(t *testing.T) {
 		return nil
 	})
 	last.boot()
-	s.pass(2*cluster.ComplainEvery + time.Second)
+	s.pass(2 * cluster.ComplainEvery)
 	if len(said) != 2 {
 		t.Fatalf("it says %q", said)
 	}
