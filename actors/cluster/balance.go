@@ -109,7 +109,7 @@ func (p *balance) reportReassigned() {
 	if leader == nil || p.reported != nil {
 		return
 	}
-	done := reached(view, reachedMax)
+	done := reached(view, p.nodeID, reachedMax)
 	if len(done) == 0 {
 		return
 	}

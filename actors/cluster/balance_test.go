@@ -75,7 +75,8 @@ func (b *balanceBench) pass(d time.Duration) {
 
 // The controller is told of what is done once, and again where its answer is lost.
 func TestReassignmentsAreReported(t *testing.T) {
-	moving := viewOf(t, movingRow)
+	unheard := viewOf(t, movingRow)
+	moving := unheard.WithRemoteLeaders(time.Time{}, &messages.Leaders{Node: 2, Upto: unheard.Upto})
 	b := newBalanceBench(t, ledBy(moving, 7, 2, []uint64{1, 2}, nil), 5*time.Minute)
 	check := func(what string, want int) {
 		t.Helper()
@@ -85,6 +86,9 @@ func TestReassignmentsAreReported(t *testing.T) {
 	}
 	b.send(&viewChanged{})
 	check("nothing is done", 0)
+	b.set(ledBy(unheard, 7, 2, []uint64{2, 3}, nil))
+	b.send(&viewChanged{})
+	check("the leader has not heard that a replica leaves", 0)
 	b.set(ledBy(moving, 7, 2, []uint64{2, 3}, nil))
 	b.send(&viewChanged{})
 	check("done", 1)

@@ -22,14 +22,19 @@ func whatMoves(view *topology.View, own kafka.BrokerID) *controller.MoveReplicas
 
 // reached returns the partitions whose reassignment is done, as far as a view tells: their leaders' configurations are
 // what their rows wish for, and stand for good. They are no more than most.
-func reached(view *topology.View, most int) (out []controller.Reached) {
+//
+// After a move is cancelled, the wish is what the leader had before it heard of the move. It may have begun it since,
+// and not yet said so. So replicas that leave are forgotten only once the leader's node has heard of the row.
+func reached(view *topology.View, own kafka.BrokerID, most int) (out []controller.Reached) {
 	for _, number := range view.Image.Unfinished() {
 		l, ok := view.LeaderOf(number)
 		if !ok || !l.Settled || len(l.Learners) > 0 || len(out) == most {
 			continue
 		}
 		tp, _ := view.Image.NameOf(number)
-		if wish := view.Image.Partition(tp).WishedVoters(); slices.Equal(l.Voters, wish) {
+		row := view.Image.Partition(tp)
+		hasHeard := len(row.Leaving) == 0 || l.Broker == own || view.Has(l.Broker, view.Upto)
+		if wish := row.WishedVoters(); hasHeard && slices.Equal(l.Voters, wish) {
 			out = append(out, controller.Reached{Number: number, Voters: wish})
 		}
 	}

@@ -57,24 +57,24 @@ func TestReached(t *testing.T) {
 		{"a learner is left", []uint64{2, 3}, []uint64{1}, "[]"},
 		{"reached", []uint64{2, 3}, nil, "[{7 [2 3]}]"},
 	} {
-		got := fmt.Sprint(reached(ledBy(viewOf(t, movingRow), 7, 2, test.voters, test.learners), 10))
+		got := fmt.Sprint(reached(ledBy(viewOf(t, movingRow), 7, 2, test.voters, test.learners), 2, 10))
 		if got != test.want {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
 	}
-	if got := reached(viewOf(t, movingRow), 10); len(got) != 0 {
+	if got := reached(viewOf(t, movingRow), 2, 10); len(got) != 0 {
 		t.Errorf("without a leader: %v", got)
 	}
 	unsettled := messages.Leader{Broker: 2, Epoch: 1, Replica: actor.NewPID("2", "r"), Voters: []uint64{2, 3}}
 	if got := reached(viewOf(t, movingRow).WithLocalLeaders(time.Time{}, messages.Led{Number: 7,
-		Leader: unsettled}), 10); len(got) != 0 {
+		Leader: unsettled}), 2, 10); len(got) != 0 {
 		t.Errorf("a configuration that may not stand: %v", got)
 	}
 	view := ledBy(ledBy(viewOf(t,
 		`{"number":6,"replicas":[{"broker":2,"raft":2},{"broker":1,"raft":1}],"removing":[1]},{"number":8,"replicas":[{"broker":2,"raft":2}]},`+movingRow),
 		6, 2, []uint64{2}, nil), 8, 2, []uint64{2}, nil)
 	view = ledBy(view, 7, 2, []uint64{2, 3}, nil)
-	if got := fmt.Sprint(reached(view, 10), reached(view, 1)); got != "[{6 [2]} {7 [2 3]}] [{6 [2]}]" {
+	if got := fmt.Sprint(reached(view, 2, 10), reached(view, 2, 1)); got != "[{6 [2]} {7 [2 3]}] [{6 [2]}]" {
 		t.Errorf("several: %s", got)
 	}
 }

@@ -149,11 +149,13 @@ func (v *View) IsGone(node kafka.BrokerID, incarnation uint64) bool {
 	return incarnation != 0 && v.away[node].dead == incarnation
 }
 
-// AllHave tells whether the views of all nodes that are there have what was committed to the metadata log before an
-// offset.
+// Has tells whether another node has said that its view has what was committed to the metadata log before an offset.
+func (v *View) Has(node kafka.BrokerID, upto kafka.Offset) bool { return v.uptos[node] >= upto }
+
+// AllHave tells whether the views of all nodes that are there have that, this one too.
 func (v *View) AllHave(upto kafka.Offset) bool {
 	for node := range v.live {
-		if v.uptos[node] < upto {
+		if !v.Has(node, upto) {
 			return false
 		}
 	}
