@@ -130,10 +130,11 @@ func (p *Partition) wakes(m *pb.Message) bool {
 
 // wakeLeader sends a wake-up to the other voters when a candidate asks this replica for its vote. The leader may be cut
 // off from the candidate alone. Asleep it would not find out that it is replaced, and would not keep up the lease by
-// which its followers refuse their votes. A candidate with an empty log can't replace a leader that sleeps: that one
-// has committed an entry.
+// which its followers refuse their votes. In a partition's first election nobody is woken: a candidate with an empty
+// log can't replace a leader that sleeps, which has committed an entry.
 func (p *Partition) wakeLeader(m *pb.Message) {
-	if t := m.GetType(); t != pb.MsgPreVote && t != pb.MsgVote || p.replica.IsLeader() || m.GetLogTerm() == 0 {
+	isFounding := m.GetLogTerm() == 0 && p.replica.Leader() == 0
+	if t := m.GetType(); t != pb.MsgPreVote && t != pb.MsgVote || p.replica.IsLeader() || isFounding {
 		return
 	}
 	for _, id := range p.state.configuration.Voters {

@@ -47,16 +47,21 @@ func (p *partitions) dropOrphans(self *actor.PID) {
 	}
 }
 
-// rename has a replica begin again under the raft id of its successor, with its data, as a restart of the node would.
-// That is for one that asked for a new id while it was incomplete, and was whole after a restart. Its leader keeps it
-// until the successor has the log, and the successor would wait for it to go.
-func (p *partitions) rename(ctx actor.Context, number kafka.PartitionNumber, r *running) {
+// restartAsSuccessor stops a replica, so that it begins again with its data under its new raft id. The replica asked
+// for that id while it was incomplete, and was whole after a restart. Otherwise the leader would keep the old id until
+// the new one has the log, and the new one would wait for the old one to go. The old id's vote is gone from then on, so
+// the other voters must be a majority without it.
+func (p *partitions) restartAsSuccessor(ctx actor.Context, number kafka.PartitionNumber, r *running) {
 	view := p.router.View()
 	next, isWanted := replicaOn(view.Image, number, p.nodeID)
 	l, _ := view.LeaderOf(number)
-	if view.Complete && isWanted && r.raftID != 0 && !r.ended && slices.Contains(l.Learners, next.RaftID) &&
-		slices.Contains(l.Voters, r.raftID) {
-		r.renamed = true
+	others := slices.DeleteFunc(slices.Clone(l.Voters), func(id uint64) bool {
+		node := r.members.Nodes[id]
+		return !view.IsLive(node) || !slices.Contains(l.InSync, node)
+	})
+	isStuck := isWanted && slices.Contains(l.Voters, r.raftID) && slices.Contains(l.Learners, next.RaftID)
+	if isStuck && view.Complete && !r.ended && 2*len(others) > len(l.Voters) {
+		r.restarting = true
 		ctx.Stop(r.pid)
 	}
 }

@@ -60,12 +60,12 @@ type partitions struct {
 
 // running is a replica that was started.
 type running struct {
-	pid     *actor.PID
-	raftID  uint64 // 0 for one that was given up (messages.GivenUp)
-	config  partition.Config
-	members *messages.Members
-	ended   bool // it has failed for good
-	renamed bool // it is stopped, to begin again under the raft id that the metadata has for it (rename)
+	pid        *actor.PID
+	raftID     uint64 // 0 for one that was given up (messages.GivenUp)
+	config     partition.Config
+	members    *messages.Members
+	ended      bool // it has failed for good
+	restarting bool // see restartAsSuccessor
 }
 
 // What the parent of the replicas hears.
@@ -323,7 +323,7 @@ func (p *partitions) setMembers(ctx actor.Context, r *running, m *messages.Membe
 func (p *partitions) stopOthers(ctx actor.Context, wanted map[kafka.PartitionNumber]wantedPartition) {
 	p.departing = false
 	for _, number := range slices.SortedFunc(maps.Keys(p.running), cmp.Compare) {
-		if _, ok := wanted[number]; ok || number == kafka.MetadataPartition || p.running[number].renamed {
+		if _, ok := wanted[number]; ok || number == kafka.MetadataPartition || p.running[number].restarting {
 			continue
 		}
 		r := p.running[number]
@@ -337,7 +337,7 @@ func (p *partitions) stopOthers(ctx actor.Context, wanted map[kafka.PartitionNum
 			if name, ok := view.Image.NameOf(number); ok {
 				p.setMembers(ctx, r, membersOf(view.Image.Partition(name)))
 			}
-			p.rename(ctx, number, r)
+			p.restartAsSuccessor(ctx, number, r)
 			continue
 		}
 		delete(p.running, number)
@@ -417,8 +417,8 @@ func (p *partitions) start(
 }
 
 // terminated is called when a replica has ended, once: a parent that watches its children as well hears of each twice,
-// and the second time may be of one that has the name of the first. It has ended as it was told to, so that its data
-// can go, or with its parent, or because it has failed for good.
+// and the second time may be of one that has the name of the first. It was told to end, so that its data can go or
+// so that it begins again under a new raft id. Or it has ended with its parent, or has failed for good.
 func (p *partitions) terminated(ctx actor.Context, pid *actor.PID) {
 	if number, ok := p.stopping[pid.Id]; ok {
 		delete(p.stopping, pid.Id)
@@ -431,7 +431,7 @@ func (p *partitions) terminated(ctx actor.Context, pid *actor.PID) {
 			continue
 		}
 		p.lags.forget(number)
-		if r.renamed {
+		if r.restarting {
 			delete(p.running, number)
 			p.orphans = append(p.orphans, number) // where it is not wanted any more by now
 			p.reconcile(ctx)

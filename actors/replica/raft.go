@@ -15,8 +15,8 @@ import (
 
 const (
 	// A partition that is new has no leader whom anybody could wait for. Its first replica asks for votes when it
-	// begins, and when another one does (Partition.AwaitFirst). In case that is lost it asks at growing intervals too,
-	// until it has won the pre-vote. With a first pause of 10 ms, thousands of new partitions sent twice the messages.
+	// begins, and again when another replica begins and wakes it (Partition.AwaitFirst). A wake-up may be lost, so it
+	// also asks at growing intervals until it has won the pre-vote.
 	foundingPause    = 200 * time.Millisecond
 	foundingPauseMax = time.Second
 	// foundingPatience is how long the others wait for it, as long as its node is there.

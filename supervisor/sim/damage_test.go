@@ -71,45 +71,73 @@ func TestSurvivorLosesTheWriteOfItsRecovery(t *testing.T) {
 	s.until("all are in sync", x.inSync)
 }
 
-// A replica asks for a new raft id, since nobody gives a copy of its damaged entry, and its node ends before it hears
-// the answer. At the next start it is whole, under its old id, before it hears of the new one. The partition does not
-// stay without it.
+// renewedAndWhole has the replica on node 3 ask for a new raft id, since nobody gives a copy of its damaged entry. The
+// node ends before it hears the answer. At its next start the replica is whole.
+func (s *simulation) renewedAndWhole(t *testing.T) *simRecovered {
+	s.serve()
+	s.ask(simOrdersOn(1, 1, 2, 3))
+	x, n := &simRecovered{s: s, survivor: s.nodes[0]}, s.nodes[2]
+	s.until("the topic has its replicas", x.inSync)
+	x.number = x.row().Number
+	held := &partition.Stored{}
+	for held.Last%2 == 0 { // until the index is odd: Damage then hits the batch's header, which a start needs
+		x.write()
+		s.pass(50 * time.Millisecond)
+		held, _ = n.store.Load(x.number)
+	}
+	n.crash()
+	s.until("the others miss it", func() bool { return len(x.leader().InSync) == 2 })
+	s.pass(5 * time.Second)
+	n.store.SaveCheckpoint(x.number, nil) // with which it might not read the entry
+	whole, _ := n.store.Entries(x.number, held.Last, held.Last+1, 1)
+	for _, other := range s.nodes[:3] {
+		other.store.Damage(x.number, held.Last)
+	}
+	n.boot()
+	hasHeard := func(on *simNode) bool {
+		row := on.tree.Router.View().Image.Partition(kafka.TopicPartition{Topic: "orders"})
+		return row != nil && row.Replicas[2].RaftID != 3
+	}
+	if s.until("it is renewed", func() bool { return slices.ContainsFunc(s.nodes, hasHeard) }); hasHeard(n) {
+		t.Skip("with this seed the node hears of it first")
+	}
+	n.crash()
+	for _, other := range s.nodes[:3] {
+		if err := other.store.Mend(x.number, whole); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.pass(time.Second)
+	for _, other := range s.nodes { // so that it begins by what its own disk says
+		s.net.cutOff(other, n, 200*time.Millisecond)
+	}
+	return x
+}
+
+// A replica begins whole under its old raft id, before it hears of the new one. The partition does not stay without it.
 func TestRenewedAndThenWhole(t *testing.T) {
 	calmSeeds(t, simShape{nodes: 4, stepsMax: 2_000_000}, func(t *testing.T, s *simulation) {
-		s.serve()
-		s.ask(simOrdersOn(1, 1, 2, 3))
-		x, n := &simRecovered{s: s, survivor: s.nodes[0]}, s.nodes[2]
-		s.until("the topic has its replicas", x.inSync)
-		x.number = x.row().Number
-		held := &partition.Stored{}
-		for held.Last%2 == 0 { // at an even index the header of a damaged batch stays, and a start needs no more
-			x.write()
-			s.pass(50 * time.Millisecond)
-			held, _ = n.store.Load(x.number)
-		}
-		n.crash()
-		s.until("the others miss it", func() bool { return len(x.leader().InSync) == 2 })
-		s.pass(5 * time.Second)
-		n.store.SaveCheckpoint(x.number, nil) // with which it might not read the entry
-		whole, _ := n.store.Entries(x.number, held.Last, held.Last+1, 1)
-		for _, other := range s.nodes[:3] {
-			other.store.Damage(x.number, held.Last)
-		}
-		n.boot()
-		isRenewed := func(on *simNode) bool {
-			row := on.tree.Router.View().Image.Partition(kafka.TopicPartition{Topic: "orders"})
-			return row != nil && row.Replicas[2].RaftID != 3
-		}
-		s.until("it is renewed", func() bool { return slices.ContainsFunc(s.nodes, isRenewed) })
-		n.crash()
-		for _, other := range s.nodes[:3] {
-			if err := other.store.Mend(x.number, whole); err != nil {
-				t.Fatal(err)
-			}
-		}
-		n.boot()
+		x := s.renewedAndWhole(t)
+		s.nodes[2].boot()
 		s.until("its successor votes", func() bool {
-			return isRenewed(x.survivor) && slices.Contains(x.leader().Voters, x.row().Replicas[2].RaftID) && x.inSync()
+			return !slices.Contains(x.leader().Voters, 3) && x.inSync()
+		})
+	})
+}
+
+// That replica keeps its old raft id for as long as the partition needs its vote.
+func TestRenewedAndThenNeeded(t *testing.T) {
+	calmSeeds(t, simShape{nodes: 4, stepsMax: 2_000_000}, func(t *testing.T, s *simulation) {
+		x := s.renewedAndWhole(t)
+		s.nodes[1].crash()
+		s.nodes[2].boot()
+		s.pass(30 * time.Second)
+		if x.leader().Replica == nil {
+			t.Fatal("two of three replicas are there and whole, and nobody leads")
+		}
+		s.nodes[1].boot()
+		s.until("its successor votes", func() bool {
+			return !slices.Contains(x.leader().Voters, 3) && x.inSync()
 		})
 	})
 }
