@@ -24,7 +24,7 @@ const (
 	dumpsFreed = 50
 	// damagedRounds is after how many rounds damaged files are tried again, so that replicas hear of the damage again.
 	damagedRounds = 60
-	// quietBytes is how little a log grows in a round whose last block may still have writes of the round before.
+	// quietBytes is two blocks. A log that grows by less in a round is quiet, and its index is saved (survey).
 	quietBytes = 8 << 10
 )
 
@@ -88,16 +88,16 @@ func (s *Store) Clean(ctx context.Context) error {
 	s.cleaner.round.Lock()
 	defer s.cleaner.round.Unlock()
 	var victims []usage
-	chosen := s.withCleaner(func(c *cleaner) (err error) {
+	errChoose := s.withCleaner(func(c *cleaner) (err error) {
 		if c.rounds++; c.rounds%damagedRounds == 0 {
 			clear(c.damaged)
 		}
-		before := errors.Join(s.seal(), c.settle(c.dumpBehindDamage()))
+		errSeal := errors.Join(s.seal(), c.settle(c.dumpBehindDamage()))
 		victims, err = c.choose()
-		return errors.Join(before, c.settle(err))
+		return errors.Join(errSeal, c.settle(err))
 	})
-	freed := s.freeFiles(ctx, victims)
-	return errors.Join(chosen, freed, s.withCleaner(func(c *cleaner) error {
+	errFree := s.freeFiles(ctx, victims)
+	return errors.Join(errChoose, errFree, s.withCleaner(func(c *cleaner) error {
 		defer func() { c.buffer = nil }()
 		return errors.Join(c.settle(c.sortFetched(ctx)), c.settle(c.moveOld(ctx)))
 	}))

@@ -208,7 +208,7 @@ func TestRefusedStartLeavesBallast(t *testing.T) {
 	write(t, s, partition.Write{Partition: 1, Hard: &consensus.HardState{Term: 1}})
 	s.room.look()
 	s.Close()
-	d.free.Store(testForStart << 20)
+	d.free.Store(testForStart<<20 - 4096) // a start takes a little
 	o := sized(d)
 	o.NodeID = 7
 	if _, err := Open(o); err == nil || !d.holds("BALLAST-START") {

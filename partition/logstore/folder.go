@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -51,24 +51,29 @@ func (s *Store) takeFolder() error {
 // checkNotForeign refuses a folder that Apache Kafka has formatted, and one with somebody's files in the place of the
 // index: Pebble deletes what has the names of its own. One in which troupe has begun all the same is troupe's.
 func (s *Store) checkNotForeign() error {
-	names, _ := s.o.FS.List(s.path(indexDir))
-	if _, err := s.o.FS.Stat(s.dumpFile()); err == nil || slices.ContainsFunc(names, isPebbles) {
+	names, err := s.o.FS.List(s.path(indexDir))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w; choose a folder for troupe alone, that its user can write", err)
+	}
+	if _, err := s.o.FS.Stat(s.dumpFile()); err == nil || slices.ContainsFunc(names, ofPebble.MatchString) {
 		return nil
 	}
 	if _, err := s.o.FS.Stat(s.path("meta.properties")); err == nil {
 		return errors.New("it is Apache Kafka's (it has a meta.properties), whose files troupe can't read; " +
 			"choose a folder for troupe alone")
 	}
-	if len(names) > 0 {
+	if len(slices.DeleteFunc(names, beforePebble.MatchString)) > 0 {
 		return fmt.Errorf("%s has files that are not troupe's; choose a folder for troupe alone", s.path(indexDir))
 	}
 	return nil
 }
 
-// isPebbles tells whether a file is one of those with which Pebble begins a database.
-func isPebbles(name string) bool {
-	return name == "LOCK" || strings.HasPrefix(name, "MANIFEST-") || strings.HasPrefix(name, "marker.")
-}
+// Names of files in the index's folder: those by which a database of Pebble is known, and those that may be there
+// before.
+var (
+	ofPebble     = regexp.MustCompile(`^marker\.(manifest|format-version)\.`)
+	beforePebble = regexp.MustCompile(`^(LOCK|MANIFEST-\d+|lost\+found)$`)
+)
 
 // makeDir makes a folder that only its owner can enter, and those above it that are missing as the process makes any,
 // so that none of them is lost in a crash.

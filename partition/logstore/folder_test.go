@@ -112,7 +112,9 @@ func TestSomebodysLog(t *testing.T) {
 	if err := fs.MkdirAll("data/log", 0o755); err != nil {
 		t.Fatal(err)
 	}
-	overwrite(t, fs, "data/log/20240101.log", 0)
+	for _, name := range []string{"20240101.log", "LOCK", "MANIFEST-000002", "marker.txt"} {
+		overwrite(t, fs, "data/log/"+name, 0)
+	}
 	before := fs.String()
 	if s, err := Open(small(fs)); err == nil {
 		s.Close()

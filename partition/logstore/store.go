@@ -9,6 +9,7 @@ import (
 	mathrand "math/rand/v2"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -118,6 +119,8 @@ func Open(o Options) (*Store, error) {
 		_ = s.Close() // the first error says more
 		if isDamage(err) {
 			err = fmt.Errorf("%w; see `troupe manual failures`", err)
+		} else if errors.Is(err, syscall.ENOSPC) {
+			err = fmt.Errorf("%w; free some space on that disk, and start again", err)
 		}
 		return nil, fmt.Errorf("open data folder %s: %w", o.Dir, err)
 	}
