@@ -13,10 +13,10 @@ import (
 // in memory for the simulator; one suite holds both to the same contract.
 //
 // All methods may be called from any goroutine. Append, Drop and WatchDamage return at once, and SaveCheckpoint waits
-// for no sync. The others may block on the disk, and are called from a worker; only raft calls Entries from the
-// replica's actor. Once the disk has failed a write or a read, the store is dead: it fails every later write with the
-// first error and writes nothing more, because what a disk holds after a failed fsync is unknown. A damaged entry is an
-// error of that call alone; see Mender.
+// for no sync. The others may block on the disk, and are called from a worker. The one exception is Entries, which raft
+// also calls in the replica's actor. Once the disk has failed a write or a read, the store is dead: it fails every
+// later write with the first error and writes nothing more, because what a disk holds after a failed fsync is unknown.
+// A damaged entry is an error of that call alone; see Mender.
 type Store interface {
 	Log
 	Reader

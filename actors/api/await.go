@@ -63,7 +63,7 @@ func everywhere(all bool, here func(*topology.View) bool) func(*topology.View) b
 
 // areLed tells whether all partitions of the topics have leaders. A topic that is gone is not waited for.
 func areLed(v *topology.View, topics []kafka.TopicID) bool {
-	for _, id := range slices.Backward(topics) { // the last ones are led last, and it is asked with each new leader
+	for _, id := range slices.Backward(topics) { // to fail early: the last ones get their leaders last
 		t := v.Image.TopicByID(id)
 		if t == nil {
 			continue

@@ -80,7 +80,7 @@ func respondQuorum(r *Request, l messages.Leader, d *partition.ReplicaDescriptio
 	p.LeaderID, p.LeaderEpoch, p.HighWatermark = int32(l.Broker), int32(l.Epoch), int64(d.HighWatermark)
 	for _, progress := range d.Progress {
 		s := kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState()
-		s.ReplicaID = int32(kafka.NoBroker) // of a store that is gone
+		s.ReplicaID = int32(kafka.NoBroker) // of a folder that is gone
 		if b := brokers[progress.RaftID]; b != nil {
 			s.ReplicaID, s.ReplicaDirectoryID = int32(b.ID), directoryID(b.StoreID)
 		}

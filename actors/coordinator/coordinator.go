@@ -76,7 +76,7 @@ type Committed struct {
 	Rows  []record.KeyValue
 	Whole bool         // they are all that there are; else what has changed since
 	Upto  kafka.Offset // the end of the log that they are from
-	// Incomplete says that they are of a log that damage has cut short (messages.Attached).
+	// Incomplete says that they are of an incomplete replica (messages.Attached).
 	Incomplete bool
 }
 

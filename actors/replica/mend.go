@@ -17,8 +17,9 @@ import (
 	"troupe/partition/metadata"
 )
 
-// An index and a term name the same entry on all replicas. So any replica that has them can give a copy, whoever leads,
-// and whether or not the entry is committed (Alagappan et al., Protocol-Aware Recovery for Consensus-Based Storage).
+// An index and a term name the same entry on all replicas (for the exception see partition.Damage.IsCopy). So any
+// replica that has them can give a copy, whoever leads, and whether or not the entry is committed (Alagappan et al.,
+// Protocol-Aware Recovery for Consensus-Based Storage).
 //
 //	store ── Damaged ──► replica ── ReadEntries ──► the others ── Entries ──► replica ── Mend ──► store
 
@@ -74,8 +75,8 @@ func (r *replica) askOthers(m *mending) {
 		return
 	}
 	r.after(mendPause, func() { r.askOthers(m) })
-	// All nodes have the metadata, and an image that is cut short may know neither them nor their level. An older node
-	// that is asked all the same does not answer.
+	// All nodes have the metadata, and the image of an incomplete replica may know neither them nor their level. An
+	// older node that is asked all the same does not answer.
 	view := r.o.Router.View()
 	m.asked = slices.DeleteFunc(view.Others(), func(node kafka.BrokerID) bool {
 		return !r.isMetadata() && len(r.peers.on(node)) == 0

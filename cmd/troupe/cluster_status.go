@@ -40,7 +40,7 @@ type quorumView struct {
 	Observers     []replicaView `json:"observers"`
 }
 
-// A replicaView is a replica of the metadata. A voter of node -1 is of a store that is gone.
+// A replicaView is a replica of the metadata. A voter of node -1 is of a folder that is gone.
 type replicaView struct {
 	Node        int32  `json:"node"`
 	LogEnd      *int64 `json:"log_end"` // null where the leader does not know it

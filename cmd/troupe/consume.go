@@ -30,7 +30,6 @@ type consuming struct {
 	timeout                              time.Duration
 	there                                int32           // how many partitions the topic has
 	assigned                             context.Context // is done once the group has first said what to read
-	wasUnknown                           bool            // a broker has not known the topic
 	unread                               []int32         // see noteUnread
 }
 
@@ -232,7 +231,7 @@ func (q *consuming) poll(ctx context.Context, client *kgo.Client, records int) (
 		fetches = client.PollRecords(ctx, records)
 		q.noteUnread(fetches)
 		if slices.ContainsFunc(fetches.Errors(), isOfUnknownTopic) {
-			unknown, q.wasUnknown = unknown+1, true
+			unknown++
 		}
 		isNews := func(e kgo.FetchError) bool { return !isAskedAgain(e) }
 		switch {
@@ -313,11 +312,11 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 	out := bufio.NewWriter(b.c.out)
 	reading, end := context.WithCancel(ctx)
 	defer end()
-	const waiting = "group %s has not said yet what to read; it waits for members that come or have died"
+	const waiting = "joining group %s: some seconds, or a minute after a member was killed"
 	unassigned, unheard := b.c.hintLater(fmt.Sprintf(waiting, q.group)), b.c.hintLater(q.silence())
 	defer unassigned.Stop()
 	defer unheard.Stop()
-	unheard.Reset(math.MaxInt64)
+	unheard.Stop() // until it is known what to read
 	defer q.onceAssigned(func() { unassigned.Stop(); unheard.Reset(hintAfter) })()
 	go q.watchLeaders(reading, client, b.lookout)
 	for left := cmp.Or(q.count, math.MaxInt); left > 0; {
@@ -401,16 +400,13 @@ func (q *consuming) isRead(ctx context.Context, client *kgo.Client) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()
-	if q.wasUnknown {
-		ctx = kadm.WithAuthorizedOps(ctx) // so a broker is asked, and not the client's cache
-	}
-	t, err := lookUp(ctx, kadm.NewClient(client), q.topic)
+	t, err := lookUp(kadm.WithAuthorizedOps(ctx), kadm.NewClient(client), q.topic) // so not from the client's cache
 	if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
 		return refusal("topic "+q.topic, errDeleted, "")
 	} else if err != nil {
 		return fmt.Errorf("there may be more records: %w", err)
 	}
-	answers := map[int32]bool{-1: false} // by leader; the client may have named them from its cache
+	answers := map[int32]bool{-1: false} // by leader
 	for _, p := range t.Partitions.Sorted() {
 		if len(q.partitions) > 0 && !slices.Contains(q.partitions, p.Partition) {
 			continue

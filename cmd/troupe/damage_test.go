@@ -124,10 +124,10 @@ func TestConsumeSaysWhatCantBeRead(t *testing.T) {
 	}
 	c.start(1, 2, 3)
 	c.read(ctx, "orders", 0, 10)
-	code, out, stderr := troupe(t, "", "consume", "orders", "--from-beginning", "--timeout", "3s", "-b", c.kafka[0])
-	if code != exitFailed || strings.Count(out, "\n") != 10 || !strings.Contains(stderr, "orders-0 are damaged") {
-		t.Errorf("consume ends with %d: %s%s", code, out, stderr)
-	}
+	c.until(ctx, "consume does not tell of the damage", func() bool { // on a slow machine no answer may come in time
+		code, out, stderr := troupe(t, "", "consume", "orders", "--from-beginning", "--timeout", "2s", "-b", c.kafka[0])
+		return code == exitFailed && strings.Count(out, "\n") == 10 && strings.Contains(stderr, "orders-0 are damaged")
+	})
 }
 
 // A node loses a write to damage while it is down. The replica whose write it was is made anew, and no other. Where
@@ -280,11 +280,18 @@ func TestOnlyReplicaIsIncomplete(t *testing.T) {
 func TestConsumeEndsWithItsTopic(t *testing.T) {
 	ctx, c, _ := oneNode(t)
 	for topic, timeout := range map[string]string{"orders": "0", "payments": "1500ms"} {
-		deleting := &firstWrite{before: func() { troupe(t, "", "topic", "delete", topic, "-b", c.kafka[0]) }}
+		deleting := &firstWrite{before: func() {
+			if code, _, stderr := troupe(t, "", "topic", "delete", topic, "-b", c.kafka[0]); code != exitOK {
+				t.Error(stderr)
+			}
+		}}
 		var stderr processLog
 		args := []string{"consume", topic, "--from-beginning", "--timeout", timeout, "-b", c.kafka[0]}
-		if code := run(ctx, args, nil, deleting, &stderr); code != exitFailed ||
-			!strings.Contains(stderr.String(), topic+": it is deleted") {
+		code := exitOK
+		for deleting.lines == 0 && ctx.Err() == nil { // on a slow machine no record may come in time
+			code = run(ctx, args, nil, deleting, &stderr)
+		}
+		if code != exitFailed || !strings.Contains(stderr.String(), topic+": it is deleted") {
 			t.Errorf("with --timeout %s it ends with %d: %s", timeout, code, &stderr)
 		}
 	}

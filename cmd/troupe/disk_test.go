@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	machine "troupe/benchmarks/cluster"
+	benchcluster "troupe/benchmarks/cluster"
 )
 
 // Without a reserve a server whose disk is full says so and ends with the exit code of a dead store; with room again it
@@ -126,15 +126,15 @@ func (f *filler) awaitRoom(ctx context.Context) {
 }
 
 // smallDisk mounts a disk as a folder; the test is skipped where the machine can't.
-func smallDisk(t *testing.T, dir string, bytes int64) *machine.Disk {
+func smallDisk(t *testing.T, dir string, bytes int64) *benchcluster.Disk {
 	t.Helper()
-	if err := machine.CanMount(); err != nil {
+	if err := benchcluster.CanMount(); err != nil {
 		if os.Getenv("TEST_TOOLS") == "required" {
 			t.Fatal(err)
 		}
 		t.Skip("skipped: ", err)
 	}
-	d, err := machine.NewDisk(filepath.Join(t.TempDir(), "image"), dir, bytes)
+	d, err := benchcluster.NewDisk(filepath.Join(t.TempDir(), "image"), dir, bytes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,6 +161,7 @@ func reserve(t *testing.T, short bool) {
 	if short {
 		args = append(args, "--set", "log.segment.bytes=4194304") // which is what deletions give back
 	}
+	args = append(args, "--set", "log.retention.check.interval.ms=2000000000") // the first check comes at a random time
 	server := launch(t, args...)
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
@@ -225,7 +226,7 @@ func reserve(t *testing.T, short bool) {
 	if short {
 		deleteTo(f.acknowledged)
 	} else if code, _, stderr := troupe(t, "", "topic", "alter", "orders", "--config", "retention.ms=1", "-b",
-		server.kafka); code != exitOK { // which counts at once, not at the next check in five minutes
+		server.kafka); code != exitOK { // which counts at once, not at the next check
 		t.Fatal(stderr)
 	}
 	g.awaitRoom(ctx)

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// voters are the nodes that vote on the metadata, -1 for one of a store that is gone; nil where nobody tells.
+// voters are the nodes that vote on the metadata, -1 for one of a folder that is gone; nil where nobody tells.
 func (c *testCluster) voters(ctx context.Context) (ids []int32) {
 	c.t.Helper()
 	nodes, err := (&broker{bootstrap: c.kafka}).connectNodes(ctx)

@@ -77,7 +77,7 @@ func TestHints(t *testing.T) {
 	for command, want := range map[string]string{
 		"produce orders":      "each line is a record; Ctrl+D ends",
 		"consume orders":      "no new record has come yet; --from-beginning shows older ones, Ctrl+C ends",
-		"consume orders -g g": "group g has not said yet what to read; it waits for members that come or have died",
+		"consume orders -g g": "joining group g: some seconds, or a minute after a member was killed",
 	} {
 		screen, shown, _ := terminal(t, 80)
 		running, stop := context.WithCancel(ctx)
@@ -105,6 +105,7 @@ func TestProduceSaysWhyItDoesNotEnd(t *testing.T) {
 	running, interrupt := context.WithCancel(ctx)
 	ended := make(chan int, 1)
 	go func() {
+		defer lines.Close()
 		ended <- run(running, []string{"produce", "orders", "-b", server.kafka}, lines, screen, screen)
 	}()
 	expect := func(want string) {

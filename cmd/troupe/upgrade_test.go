@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	machine "troupe/benchmarks/cluster"
+	benchcluster "troupe/benchmarks/cluster"
 )
 
 // previousBinary builds the version before the newest change of what is on the disk or between nodes: the commit that
@@ -26,7 +26,7 @@ func previousBinary(t *testing.T) string {
 	if !hasSources && os.Getenv("TEST_TOOLS") != "required" {
 		t.Skipf("skipped: the sources of %s are not here", commit)
 	}
-	path, err := machine.BuildCommit(root, commit, t.TempDir())
+	path, err := benchcluster.BuildCommit(root, commit, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
