@@ -23,8 +23,8 @@ func whatMoves(view *topology.View, own kafka.BrokerID) *controller.MoveReplicas
 // reached returns the partitions whose reassignment is done, as far as a view tells: their leaders' configurations are
 // what their rows wish for, and stand for good. They are no more than most.
 //
-// After a move is cancelled, the wish is what the leader had before it heard of the move. It may have begun it since,
-// and not yet said so. So replicas that leave are forgotten only once the leader's node has heard of the row.
+// After a move is cancelled, the wish is what the leader had before it heard of the move. The leader may have begun it
+// since, and not yet said so. So replicas that leave are forgotten only once the leader's node has heard of the row.
 func reached(view *topology.View, own kafka.BrokerID, most int) (out []controller.Reached) {
 	for _, number := range view.Image.Unfinished() {
 		l, ok := view.LeaderOf(number)

@@ -400,27 +400,40 @@ func (q *consuming) isRead(ctx context.Context, client *kgo.Client) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()
-	t, err := lookUp(kadm.WithAuthorizedOps(ctx), kadm.NewClient(client), q.topic) // so not from the client's cache
-	if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
-		return refusal("topic "+q.topic, errDeleted, "")
-	} else if err != nil {
-		return fmt.Errorf("there may be more records: %w", err)
-	}
 	answers := map[int32]bool{-1: false} // by leader
-	for _, p := range t.Partitions.Sorted() {
-		if len(q.partitions) > 0 && !slices.Contains(q.partitions, p.Partition) {
+	for p := range q.there {
+		if len(q.partitions) > 0 && !slices.Contains(q.partitions, p) {
 			continue
 		}
-		if _, asked := answers[p.Leader]; !asked {
-			_, err := client.Broker(int(p.Leader)).RetriableRequest(ctx, kmsg.NewPtrApiVersionsRequest())
-			answers[p.Leader] = err == nil
+		leader, _, _ := client.PartitionLeader(q.topic, p)
+		if _, asked := answers[leader]; !asked {
+			err := q.findOn(ctx, client.Broker(int(leader)))
+			if errors.Is(err, kerr.UnknownTopicOrPartition) {
+				return refusal("topic "+q.topic, errDeleted, "")
+			}
+			answers[leader] = err == nil
 		}
-		if !answers[p.Leader] {
+		if !answers[leader] {
 			return fmt.Errorf("there may be more records: partition %d of topic %s has no leader that answers",
-				p.Partition, q.topic)
+				p, q.topic)
 		}
 	}
 	return nil
+}
+
+// findOn asks one broker whether the topic is still there. The client itself would answer from its cache, or ask any
+// broker, which may be frozen.
+func (q *consuming) findOn(ctx context.Context, b *kgo.Broker) error {
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &q.topic}}
+	response, err := b.RetriableRequest(ctx, request)
+	if err != nil {
+		return err
+	}
+	for _, t := range response.(*kmsg.MetadataResponse).Topics {
+		err = kerr.ErrorForCode(t.ErrorCode)
+	}
+	return err
 }
 
 func (q *consuming) errUnread(partition int32) error {

@@ -334,6 +334,37 @@ func TestConsumeTimeoutIsNoEndOfRecords(t *testing.T) {
 	}
 }
 
+// A broker that is frozen and leads nothing of what is read does not keep a consumer from knowing that all is read.
+func TestConsumeBesideAFrozenBroker(t *testing.T) {
+	c := newCluster(t, 3)
+	c.start(1, 2, 3)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	c.createOn(ctx, "orders", []int32{3})
+	c.write(ctx, c.client(), "orders", 0, 0, 1)
+	var reading, ended sync.WaitGroup
+	frozen := make(chan struct{})
+	for range 8 { // a client that asks any broker would ask the frozen one in one of three cases
+		reading.Add(1)
+		ended.Go(func() {
+			begun := sync.OnceFunc(reading.Done)
+			defer begun()
+			out := &firstWrite{before: func() { begun(); <-frozen }}
+			var stderr processLog
+			args := []string{"consume", "orders", "--from-beginning", "--timeout", "2s", "-b", c.kafka[0]}
+			if code := run(ctx, args, nil, out, &stderr); code != exitOK && out.lines > 0 {
+				t.Errorf("it ends with %d: %s", code, &stderr)
+			}
+		})
+	}
+	reading.Wait()
+	if err := c.servers[1].cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Error(err)
+	}
+	close(frozen)
+	ended.Wait()
+}
+
 // A member that has lost its group waits to join it again, but for what stays refused, and for a command that has to
 // tell whether all is read.
 func TestConsumeGroupThatIsLost(t *testing.T) {

@@ -52,11 +52,13 @@ func (s *Store) takeFolder() error {
 // index: Pebble deletes what has the names of its own. One in which troupe has begun all the same is troupe's.
 func (s *Store) checkNotForeign() error {
 	names, err := s.o.FS.List(s.path(indexDir))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w; choose a folder for troupe alone, that its user can write", err)
-	}
-	if _, err := s.o.FS.Stat(s.dumpFile()); err == nil || slices.ContainsFunc(names, ofPebble.MatchString) {
+	if _, noDump := s.o.FS.Stat(s.dumpFile()); noDump == nil || slices.ContainsFunc(names, ofPebble.MatchString) {
 		return nil
+	}
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; run troupe as the folder's owner, or give the folder to this user", err)
+	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
 	if _, err := s.o.FS.Stat(s.path("meta.properties")); err == nil {
 		return errors.New("it is Apache Kafka's (it has a meta.properties), whose files troupe can't read; " +
@@ -68,8 +70,8 @@ func (s *Store) checkNotForeign() error {
 	return nil
 }
 
-// Names of files in the index's folder: those by which a database of Pebble is known, and those that may be there
-// before.
+// Names in the index's folder: those by which a database of Pebble is known, and those that may be there before Pebble
+// has written one of the first.
 var (
 	ofPebble     = regexp.MustCompile(`^marker\.(manifest|format-version)\.`)
 	beforePebble = regexp.MustCompile(`^(LOCK|MANIFEST-\d+|lost\+found)$`)

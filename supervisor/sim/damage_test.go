@@ -99,7 +99,7 @@ func (s *simulation) renewedAndWhole(t *testing.T) *simRecovered {
 		return row != nil && row.Replicas[2].RaftID != 3
 	}
 	if s.until("it is renewed", func() bool { return slices.ContainsFunc(s.nodes, hasHeard) }); hasHeard(n) {
-		t.Skip("with this seed the node hears of it first")
+		t.Fatal("with this seed the node hears of it first: take another one")
 	}
 	n.crash()
 	for _, other := range s.nodes[:3] {
@@ -116,28 +116,26 @@ func (s *simulation) renewedAndWhole(t *testing.T) *simRecovered {
 
 // A replica begins whole under its old raft id, before it hears of the new one. The partition does not stay without it.
 func TestRenewedAndThenWhole(t *testing.T) {
-	calmSeeds(t, simShape{nodes: 4, stepsMax: 2_000_000}, func(t *testing.T, s *simulation) {
-		x := s.renewedAndWhole(t)
-		s.nodes[2].boot()
-		s.until("its successor votes", func() bool {
-			return !slices.Contains(x.leader().Voters, 3) && x.inSync()
-		})
+	s := newCalm(t, 1, simShape{nodes: 4, stepsMax: 2_000_000})
+	x := s.renewedAndWhole(t)
+	s.nodes[2].boot()
+	s.until("its successor votes", func() bool {
+		return !slices.Contains(x.leader().Voters, 3) && x.inSync()
 	})
 }
 
 // That replica keeps its old raft id for as long as the partition needs its vote.
 func TestRenewedAndThenNeeded(t *testing.T) {
-	calmSeeds(t, simShape{nodes: 4, stepsMax: 2_000_000}, func(t *testing.T, s *simulation) {
-		x := s.renewedAndWhole(t)
-		s.nodes[1].crash()
-		s.nodes[2].boot()
-		s.pass(30 * time.Second)
-		if x.leader().Replica == nil {
-			t.Fatal("two of three replicas are there and whole, and nobody leads")
-		}
-		s.nodes[1].boot()
-		s.until("its successor votes", func() bool {
-			return !slices.Contains(x.leader().Voters, 3) && x.inSync()
-		})
+	s := newCalm(t, 1, simShape{nodes: 4, stepsMax: 2_000_000})
+	x := s.renewedAndWhole(t)
+	s.nodes[1].crash()
+	s.nodes[2].boot()
+	s.pass(30 * time.Second)
+	if x.leader().Replica == nil {
+		t.Fatal("two of three replicas are there and whole, and nobody leads")
+	}
+	s.nodes[1].boot()
+	s.until("its successor votes", func() bool {
+		return !slices.Contains(x.leader().Voters, 3) && x.inSync()
 	})
 }
