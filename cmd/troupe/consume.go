@@ -400,40 +400,53 @@ func (q *consuming) isRead(ctx context.Context, client *kgo.Client) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()
+	t, err := describeNow(ctx, client, q.topic)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return refusal("topic "+q.topic, errDeleted, "")
+	} else if err != nil {
+		return refusal("there may be more records", err, "")
+	}
 	answers := map[int32]bool{-1: false} // by leader
-	for p := range q.there {
-		if len(q.partitions) > 0 && !slices.Contains(q.partitions, p) {
+	for _, p := range t.Partitions {
+		if len(q.partitions) > 0 && !slices.Contains(q.partitions, p.Partition) {
 			continue
 		}
-		leader, _, _ := client.PartitionLeader(q.topic, p)
-		if _, asked := answers[leader]; !asked {
-			err := q.findOn(ctx, client.Broker(int(leader)))
-			if errors.Is(err, kerr.UnknownTopicOrPartition) {
-				return refusal("topic "+q.topic, errDeleted, "")
-			}
-			answers[leader] = err == nil
+		if _, asked := answers[p.Leader]; !asked {
+			_, err := client.Broker(int(p.Leader)).RetriableRequest(ctx, kmsg.NewPtrApiVersionsRequest())
+			answers[p.Leader] = err == nil
 		}
-		if !answers[leader] {
+		if !answers[p.Leader] {
 			return fmt.Errorf("there may be more records: partition %d of topic %s has no leader that answers",
-				p, q.topic)
+				p.Partition, q.topic)
 		}
 	}
 	return nil
 }
 
-// findOn asks one broker whether the topic is still there. The client itself would answer from its cache, or ask any
-// broker, which may be frozen.
-func (q *consuming) findOn(ctx context.Context, b *kgo.Broker) error {
-	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &q.topic}}
-	response, err := b.RetriableRequest(ctx, request)
-	if err != nil {
-		return err
+// describeNow asks all brokers about a topic, and returns the first answer. The client itself would answer from its
+// cache, or ask any one broker, which may be frozen.
+func describeNow(ctx context.Context, client *kgo.Client, topic string) (t kmsg.MetadataResponseTopic, err error) {
+	type result struct {
+		*kmsg.MetadataResponse
+		err error
 	}
-	for _, t := range response.(*kmsg.MetadataResponse).Topics {
-		err = kerr.ErrorForCode(t.ErrorCode)
+	brokers := append(client.SeedBrokers(), client.DiscoveredBrokers()...)
+	results := make(chan result, len(brokers))
+	for _, b := range brokers {
+		go func() {
+			request := kmsg.NewPtrMetadataRequest()
+			request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+			response, err := request.RequestWith(ctx, b)
+			results <- result{response, err}
+		}()
 	}
-	return err
+	for range brokers {
+		r := <-results
+		if err = r.err; err == nil && len(r.Topics) == 1 {
+			return r.Topics[0], kerr.ErrorForCode(r.Topics[0].ErrorCode)
+		}
+	}
+	return t, cmp.Or(err, errors.New("no broker tells of the topic"))
 }
 
 func (q *consuming) errUnread(partition int32) error {

@@ -334,7 +334,7 @@ func TestConsumeTimeoutIsNoEndOfRecords(t *testing.T) {
 	}
 }
 
-// A broker that is frozen and leads nothing of what is read does not keep a consumer from knowing that all is read.
+// A broker that is frozen and leads nothing of the topic does not keep a consumer from knowing that all is read.
 func TestConsumeBesideAFrozenBroker(t *testing.T) {
 	c := newCluster(t, 3)
 	c.start(1, 2, 3)
@@ -352,7 +352,11 @@ func TestConsumeBesideAFrozenBroker(t *testing.T) {
 			out := &firstWrite{before: func() { begun(); <-frozen }}
 			var stderr processLog
 			args := []string{"consume", "orders", "--from-beginning", "--timeout", "2s", "-b", c.kafka[0]}
-			if code := run(ctx, args, nil, out, &stderr); code != exitOK && out.lines > 0 {
+			code := exitOK
+			for out.lines == 0 && ctx.Err() == nil { // on a slow machine no record may come in time
+				code = run(ctx, args, nil, out, &stderr)
+			}
+			if code != exitOK || out.lines != 1 {
 				t.Errorf("it ends with %d: %s", code, &stderr)
 			}
 		})
@@ -439,6 +443,10 @@ func TestConsumeWithoutLeader(t *testing.T) {
 	}
 	if read != 2 {
 		t.Errorf("%d of 4 partitions can be read from an offset, and 2 have a leader", read)
+	}
+	if code, _, stderr := troupe(t, "", "consume", "orders", "--timeout", "1s", "-b", c.kafka[0]); code != exitFailed ||
+		!strings.Contains(stderr, "has no leader that answers") {
+		t.Errorf("half of the topic can't be read, and it ends with %d: %s", code, stderr)
 	}
 	c.start(2)
 	said.awaitLog(ctx, "what is read of topic orders has a leader again")
