@@ -352,6 +352,7 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 		case damage != nil:
 			return damage
 		case over:
+			b.lookout.hush() // brokers are asked that nobody needs
 			return q.isRead(ctx, client)
 		}
 	}
@@ -417,6 +418,11 @@ func (q *consuming) isRead(ctx context.Context, client *kgo.Client) error {
 		}
 		if !answers[p.Leader] {
 			return fmt.Errorf("there may be more records: partition %d of topic %s has no leader that answers",
+				p.Partition, q.topic)
+		}
+		// The client may still wait for a leader of before, which is frozen.
+		if known, _, _ := client.PartitionLeader(q.topic, p.Partition); known != p.Leader && known != -1 {
+			return fmt.Errorf("there may be more records: partition %d of topic %s has just got another leader",
 				p.Partition, q.topic)
 		}
 	}

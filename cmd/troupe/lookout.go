@@ -38,7 +38,7 @@ type lookout struct {
 	mu     sync.Mutex
 	silent map[int32]bool   // whether the newest connection with a broker failed, by the broker's id
 	at     map[int32]string // the address of that
-	closed bool             // the client is, and the command may have ended
+	closed bool             // the client is, or is about to be; the command may have ended
 	// looking has the addresses at which it is found out whether a broker is there, and whether another connection with
 	// it has ended meanwhile.
 	looking map[string]bool
@@ -154,7 +154,10 @@ func (l *lookout) tell(format string, args ...any) {
 }
 
 // OnClientClosed is called when the client is closed. Connections that it had begun may still fail.
-func (l *lookout) OnClientClosed(*kgo.Client) {
+func (l *lookout) OnClientClosed(*kgo.Client) { l.hush() }
+
+// hush has it tell nothing more.
+func (l *lookout) hush() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.closed = true
