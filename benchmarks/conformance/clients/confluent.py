@@ -1,7 +1,7 @@
 """confluent-kafka (librdkafka) as the suite's client: create|produce|read|group BOOTSTRAP TOPIC ..."""
 import sys
 
-from confluent_kafka import Consumer, Producer, TopicPartition, OFFSET_BEGINNING
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition, OFFSET_BEGINNING
 from confluent_kafka.admin import AdminClient, NewTopic
 
 
@@ -25,10 +25,17 @@ def produce(bootstrap, topic, codec, first, count):
         sys.exit(f"not all records were delivered: {failed[:1]}")
 
 
+class Stuck(Exception):
+    """The coordinator has moved as librdkafka asked for the group's offsets. It never asks again, of Apache Kafka
+    neither, so that the consumer has to be made anew (librdkafka's issue 5586)."""
+
+
 def take(c, count):
     left = int(count)
     while left > 0:
         m = c.poll(60)
+        if left == int(count) and m is not None and m.error() and m.error().code() == KafkaError.NOT_COORDINATOR:
+            raise Stuck(m.error())
         if m is None or m.error():
             sys.exit(f"{left} records are missing: {m and m.error()}")
         show(m)
@@ -45,13 +52,19 @@ def read(bootstrap, topic, count):
     c.close()
 
 
-def group(bootstrap, topic, name, count):
+def group(bootstrap, topic, name, count, tries=3):
     c = Consumer({"bootstrap.servers": bootstrap, "group.id": name, "enable.auto.commit": False,
                   "auto.offset.reset": "earliest", "session.timeout.ms": 6000})
     c.subscribe([topic])
     ends = {}
-    for m in take(c, count):
-        ends[m.partition()] = m.offset() + 1
+    try:
+        for m in take(c, count):
+            ends[m.partition()] = m.offset() + 1
+    except Stuck:
+        c.close()
+        if tries == 1:
+            raise
+        return group(bootstrap, topic, name, count, tries - 1)
     c.commit(offsets=[TopicPartition(topic, p, o) for p, o in ends.items()], asynchronous=False)
     c.close()
 
