@@ -77,6 +77,7 @@ func start(t *testing.T) *broker {
 func (b *broker) startNodes() {
 	t := b.t
 	t.Helper()
+	dir := t.TempDir() // first, so that it is removed after the nodes have ended
 	t.Cleanup(b.end)
 	count, _ := strconv.Atoi(os.Getenv("NODES"))
 	addresses := free(t, 2*count) // all at once: what is given back may come again
@@ -85,8 +86,8 @@ func (b *broker) startNodes() {
 		n := &node{
 			t: t,
 			args: []string{
-				"server", "--data", t.TempDir(), "--admin", "127.0.0.1:0", "--set",
-				"group.initial.rebalance.delay.ms=0",
+				"server", "--data", filepath.Join(dir, strconv.Itoa(i+1)), "--admin", "127.0.0.1:0",
+				"--set", "group.initial.rebalance.delay.ms=0",
 			},
 		}
 		if count > 1 {
