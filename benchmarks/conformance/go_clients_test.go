@@ -104,6 +104,7 @@ func TestSarama(t *testing.T) {
 		c.Producer.RequiredAcks = sarama.WaitForAll
 		c.Net.MaxOpenRequests = 1
 		c.Consumer.Offsets.Initial = sarama.OffsetOldest
+		c.Consumer.Group.Session.Timeout = 6 * time.Second // see stint
 		// Of the commit at the end of a session, which goes to the coordinator of its beginning first
 		c.Consumer.Offsets.Retry.Max = 20
 		return c
@@ -212,7 +213,8 @@ func TestSarama(t *testing.T) {
 			if err := <-done; err != nil && !errors.Is(err, context.Canceled) {
 				t.Fatal(err)
 			}
-			if err := g.Close(); err != nil {
+			// sarama says once that it leaves. Where the coordinator has just moved, the member's session runs out.
+			if err := g.Close(); err != nil && !errors.Is(err, sarama.ErrNotCoordinatorForConsumer) {
 				t.Fatal(err)
 			}
 			return out.String()
