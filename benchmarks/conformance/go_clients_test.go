@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -214,7 +215,9 @@ func TestSarama(t *testing.T) {
 				t.Fatal(err)
 			}
 			// sarama says once that it leaves. Where the coordinator has just moved, the member's session runs out.
-			if err := g.Close(); err != nil && !errors.Is(err, sarama.ErrNotCoordinatorForConsumer) {
+			if err := g.Close(); os.Getenv("MOVING") != "" && errors.Is(err, sarama.ErrNotCoordinatorForConsumer) {
+				t.Log("the member has not left: ", err)
+			} else if err != nil {
 				t.Fatal(err)
 			}
 			return out.String()

@@ -1,4 +1,5 @@
 """confluent-kafka (librdkafka) as the suite's client: create|produce|read|group BOOTSTRAP TOPIC ..."""
+import os
 import sys
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition, OFFSET_BEGINNING
@@ -62,7 +63,7 @@ def group(bootstrap, topic, name, count, tries=3):
             ends[m.partition()] = m.offset() + 1
     except Stuck:
         c.close()
-        if tries == 1:
+        if tries == 1 or not os.environ.get("MOVING"):
             raise
         return group(bootstrap, topic, name, count, tries - 1)
     c.commit(offsets=[TopicPartition(topic, p, o) for p, o in ends.items()], asynchronous=False)
