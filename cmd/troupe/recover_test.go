@@ -221,7 +221,9 @@ func TestRecoverLostMajority(t *testing.T) {
 // takes the second again, and the third with the folder of before: it begins anew, and says so.
 func TestRecoverAfterRestart(t *testing.T) {
 	ctx, c := threeWithOrders(t, 1)
-	c.write(ctx, c.client(), "orders", 0, 0, 100)
+	c.write(ctx, c.client(), "orders", 0, 0, 99)
+	c.writeMarked(ctx, 99, 100, "orders")
+	c.awaitEverywhere(ctx, "orders", 99) // the two others are enough for an acknowledgement
 	for _, s := range c.servers {
 		s.kill()
 	}
