@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"troupe/partition/kafka"
 )
 
@@ -21,14 +19,7 @@ func TestMoveIsCancelledBehindACut(t *testing.T) {
 		s.until("it is led", func() bool { return x.row() != nil && x.leader().Replica != nil })
 		x.number = x.row().Number
 		x.write()
-		moveTo := func(nodes ...int32) {
-			q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-			q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
-				Topic: "orders", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: nodes}},
-			}}
-			s.ask(q)
-		}
-		moveTo(5)
+		s.ask(simMove("orders", 0, 5))
 		s.until("both have heard", func() bool {
 			return !slices.ContainsFunc(s.nodes[3:], func(n *simNode) bool {
 				return !n.tree.Router.View().Image.Partition(kafka.TopicPartition{Topic: "orders"}).Reassigning()
@@ -42,7 +33,7 @@ func TestMoveIsCancelledBehindACut(t *testing.T) {
 		}
 		for _, nodes := range [][]int32{nil, {5}} {
 			s.pass(200 * time.Millisecond)
-			moveTo(nodes...)
+			s.ask(simMove("orders", 0, nodes...))
 		}
 		s.until("the move is done", func() bool { return !x.row().Unfinished() && x.leader().Broker == 5 })
 		x.write()

@@ -22,16 +22,9 @@ func TestRecoveredWithAnEarlierReplica(t *testing.T) {
 			}
 			s.pass(15 * time.Second)
 		}
-		moveTo := func(nodes ...int32) {
-			q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-			q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
-				Topic: "moved", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: nodes}},
-			}}
-			ask(q)
-		}
 		earlier, only := s.nodes[3], s.nodes[4]
 		ask(simNewTopic("moved", 1, 3))
-		moveTo(3, 4, 5)
+		ask(simMove("moved", 0, 3, 4, 5))
 		x.write()
 		s.pass(time.Second)
 		for _, n := range s.nodes {
@@ -40,7 +33,7 @@ func TestRecoveredWithAnEarlierReplica(t *testing.T) {
 				s.net.cutOff(n, earlier, 35*time.Second)
 			}
 		}
-		moveTo(5)
+		ask(simMove("moved", 0, 5))
 		only.crash()
 		only.format()
 		only.boot()
@@ -50,7 +43,7 @@ func TestRecoveredWithAnEarlierReplica(t *testing.T) {
 			t.Fatalf("the recovery with the empty disk comes to %+v, %v", out, err)
 		}
 
-		moveTo(5, 4)
+		ask(simMove("moved", 0, 5, 4))
 		out, err = earlier.tree.Operator(earlier.admission).Recover(t.Context(), nil, true)
 		if err != nil || len(out.Failed) != 1 || !strings.Contains(out.Failed[0].Reason, "went on without") {
 			t.Fatalf("the recovery of all partitions, which must not take an older log, comes to %+v, %v", out, err)

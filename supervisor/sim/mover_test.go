@@ -71,24 +71,18 @@ func (m *simMover) begin(c *simClient) {
 		c.send(q, again)
 		return
 	}
-	p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
-	p.Partition = partition
+	var nodes []int32
 	if m.s.chance.IntN(4) > 0 { // else it is cancelled
 		replicas := len(m.s.nodes)
 		if m.s.chance.IntN(2) == 0 {
 			replicas = topic.minInSync + m.s.chance.IntN(replicas-topic.minInSync+1)
 		}
 		for _, n := range m.s.chance.Perm(len(m.s.nodes))[:replicas] {
-			p.Replicas = append(p.Replicas, int32(n+1))
+			nodes = append(nodes, int32(n+1))
 		}
 	}
 	m.asked, m.at = true, m.s.st.Now()
-	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	q.Version, q.TimeoutMillis = 1, 2000
-	q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{
-		{Topic: topic.name, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{p}},
-	}
-	c.send(q, again)
+	c.send(simMove(topic.name, partition, nodes...), again)
 }
 
 // settled tells which reassignment is not done, and what a node has on its disk beyond that.

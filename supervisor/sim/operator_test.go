@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"troupe/actors/cluster"
 	"troupe/actors/messages"
 	"troupe/partition"
@@ -252,16 +250,12 @@ func (x *simOperator) reassign() {
 		return
 	}
 	topic := topics[x.chance.IntN(len(topics))]
-	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
+	var nodes []int32
 	for _, i := range x.chance.Perm(len(x.s.nodes))[:1+x.chance.IntN(3)] {
-		p.Replicas = append(p.Replicas, int32(i+1))
+		nodes = append(nodes, int32(i+1))
 	}
-	t := kmsg.NewAlterPartitionAssignmentsRequestTopic()
-	t.Topic, t.Partitions = topic.Name, []kmsg.AlterPartitionAssignmentsRequestTopicPartition{p}
-	q.Topics, q.AllowReplicationFactorChange = []kmsg.AlterPartitionAssignmentsRequestTopic{t}, true
-	if x.ask(n, q) {
-		x.note("%s is to be on %v", topic.Name, p.Replicas)
+	if x.ask(n, simMove(topic.Name, 0, nodes...)) {
+		x.note("%s is to be on %v", topic.Name, nodes)
 	}
 }
 

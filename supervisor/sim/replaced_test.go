@@ -4,8 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"troupe/actors/cluster"
 	"troupe/actors/messages"
 	"troupe/partition/kafka"
@@ -60,17 +58,12 @@ func TestSimulatedThaws(t *testing.T) {
 		}
 		move = func() {
 			if c, _ := s.voters(); c != nil && !c.frozen {
-				q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-				q.Version, q.TimeoutMillis = 1, 2000
-				p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
-				p.Partition = s.chance.Int32N(6)
+				moved := s.chance.Int32N(6)
+				var nodes []int32
 				for _, n := range s.chance.Perm(4)[:3] {
-					p.Replicas = append(p.Replicas, int32(n+1))
+					nodes = append(nodes, int32(n+1))
 				}
-				q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
-					Topic: "orders", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{p},
-				}}
-				c.askController(q)
+				c.askController(simMove("orders", moved, nodes...))
 			}
 			again(upTo(s.chance, 5*time.Second), move)
 		}

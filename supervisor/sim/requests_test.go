@@ -94,6 +94,17 @@ func simNewTopic(name string, partitions int32, replicas int16) *kmsg.CreateTopi
 	return q
 }
 
+// simMove reassigns a partition to nodes, the preferred leader first. Without nodes it cancels a reassignment.
+func simMove(topic string, partition int32, nodes ...int32) *kmsg.AlterPartitionAssignmentsRequest {
+	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	q.Version, q.TimeoutMillis = 1, 2000
+	p := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: partition, Replicas: nodes}
+	q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+		Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{p},
+	}}
+	return q
+}
+
 // simOrdersOn makes the topic "orders", with all partitions on the same nodes, the preferred leader first.
 func simOrdersOn(partitions int32, nodes ...kafka.BrokerID) *kmsg.CreateTopicsRequest {
 	q := kmsg.NewPtrCreateTopicsRequest()
