@@ -55,12 +55,8 @@ func (p *partitions) restartAsSuccessor(ctx actor.Context, number kafka.Partitio
 	view := p.router.View()
 	next, isWanted := replicaOn(view.Image, number, p.nodeID)
 	l, _ := view.LeaderOf(number)
-	others := slices.DeleteFunc(slices.Clone(l.Voters), func(id uint64) bool {
-		node := r.members.Nodes[id]
-		return !view.IsLive(node) || !slices.Contains(l.InSync, node)
-	})
 	isStuck := isWanted && slices.Contains(l.Voters, r.raftID) && slices.Contains(l.Learners, next.RaftID)
-	if isStuck && view.Complete && !r.ended && 2*len(others) > len(l.Voters) {
+	if isStuck && view.Complete && !r.ended && view.IsLedWithout(number, p.nodeID) {
 		r.restarting = true
 		ctx.Stop(r.pid)
 	}

@@ -36,7 +36,8 @@
 //
 // An entry that the store finds damaged is fetched from another replica (mend.go). A replica that can't be loaded whole
 // is incomplete, and stands by until that is done. Where no replica has the entry it asks the controller for a new raft
-// id, once the others lead, and is made anew from them. For the metadata the whole node begins anew.
+// id, once the others are a majority without it, and is made anew from them. So one of two voters never asks. For the
+// metadata the whole node begins anew.
 //
 // It imports partition, actors, actors/messages and actors/topology. Who may read what, and from when on, is never
 // decided here.

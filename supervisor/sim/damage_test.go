@@ -71,45 +71,75 @@ func TestSurvivorLosesTheWriteOfItsRecovery(t *testing.T) {
 	s.until("all are in sync", x.inSync)
 }
 
-// renewedAndWhole has the replica on node 3 ask for a new raft id, since nobody gives a copy of its damaged entry. The
-// node ends before it hears the answer. At its next start the replica is whole.
-func (s *simulation) renewedAndWhole(t *testing.T) *simRecovered {
+// A simIncomplete is a partition whose replica on node 3 has a damaged entry that it needs to start.
+type simIncomplete struct {
+	*simRecovered
+	node   *simNode
+	raftID uint64            // of that replica
+	whole  []consensus.Entry // the entry as it was
+}
+
+// damageOrders makes the topic on nodes, of which node 3 is the last. That node crashes, and its last entry is damaged.
+func (s *simulation) damageOrders(nodes ...kafka.BrokerID) *simIncomplete {
 	s.serve()
-	s.ask(simOrdersOn(1, 1, 2, 3))
-	x, n := &simRecovered{s: s, survivor: s.nodes[0]}, s.nodes[2]
-	s.until("the topic has its replicas", x.inSync)
-	x.number = x.row().Number
+	s.ask(simOrdersOn(1, nodes...))
+	x := &simIncomplete{simRecovered: &simRecovered{s: s, survivor: s.nodes[0]}, node: s.nodes[2]}
+	s.until("the topic has its replicas", func() bool { return x.row() != nil && len(x.leader().InSync) == len(nodes) })
+	x.number, x.raftID = x.row().Number, uint64(len(nodes))
 	held := &partition.Stored{}
 	for held.Last%2 == 0 { // until the index is odd: Damage then hits the batch's header, which a start needs
 		x.write()
 		s.pass(50 * time.Millisecond)
-		held, _ = n.store.Load(x.number)
+		held, _ = x.node.store.Load(x.number)
 	}
-	n.crash()
-	s.until("the others miss it", func() bool { return len(x.leader().InSync) == 2 })
-	s.pass(5 * time.Second)
-	n.store.SaveCheckpoint(x.number, nil) // with which it might not read the entry
-	whole, _ := n.store.Entries(x.number, held.Last, held.Last+1, 1)
-	for _, other := range s.nodes[:3] {
-		other.store.Damage(x.number, held.Last)
+	x.node.crash()
+	x.node.store.SaveCheckpoint(x.number, nil) // with which it might not read the entry
+	x.whole, _ = x.node.store.Entries(x.number, held.Last, held.Last+1, 1)
+	x.node.store.Damage(x.number, held.Last)
+	return x
+}
+
+// hearsOfRenewal tells whether a node has heard of a new raft id for the replica.
+func (x *simIncomplete) hearsOfRenewal(n *simNode) bool {
+	row := n.tree.Router.View().Image.Partition(kafka.TopicPartition{Topic: "orders"})
+	return row != nil && row.Replicas[len(row.Replicas)-1].RaftID != x.raftID
+}
+
+// incompleteAndWhole starts the replica while the others have no copy of its entry. Its node ends after a minute, or
+// before it hears of a new raft id. At its next start the replica is whole.
+func (x *simIncomplete) incompleteAndWhole(others ...*simNode) {
+	s := x.s
+	for _, n := range others {
+		n.store.Damage(x.number, x.whole[0].Index)
 	}
-	n.boot()
-	hasHeard := func(on *simNode) bool {
-		row := on.tree.Router.View().Image.Partition(kafka.TopicPartition{Topic: "orders"})
-		return row != nil && row.Replicas[2].RaftID != 3
+	x.node.boot()
+	end := s.st.Now().Add(time.Minute)
+	s.until("it is renewed, or time passes", func() bool {
+		return slices.ContainsFunc(s.nodes, x.hearsOfRenewal) || s.st.Now().After(end)
+	})
+	if x.hearsOfRenewal(x.node) {
+		s.t.Fatal("with this seed the node hears of it first: take another one")
 	}
-	if s.until("it is renewed", func() bool { return slices.ContainsFunc(s.nodes, hasHeard) }); hasHeard(n) {
-		t.Fatal("with this seed the node hears of it first: take another one")
-	}
-	n.crash()
-	for _, other := range s.nodes[:3] {
-		if err := other.store.Mend(x.number, whole); err != nil {
-			t.Fatal(err)
+	x.node.crash()
+	for _, n := range append(others, x.node) {
+		if err := n.store.Mend(x.number, x.whole); err != nil {
+			s.t.Fatal(err)
 		}
 	}
 	s.pass(time.Second)
-	for _, other := range s.nodes { // so that it begins by what its own disk says
-		s.net.cutOff(other, n, 200*time.Millisecond)
+	for _, n := range s.nodes { // so that it begins by what its own disk says
+		s.net.cutOff(n, x.node, 200*time.Millisecond)
+	}
+}
+
+// renewedAndWhole has one of three replicas get a new raft id, and be whole at its next start.
+func (s *simulation) renewedAndWhole() *simIncomplete {
+	x := s.damageOrders(1, 2, 3)
+	s.until("the others miss it", func() bool { return len(x.leader().InSync) == 2 })
+	s.pass(5 * time.Second)
+	x.incompleteAndWhole(s.nodes[0], s.nodes[1])
+	if !x.hearsOfRenewal(s.nodes[0]) {
+		s.t.Fatal("the replica is not renewed")
 	}
 	return x
 }
@@ -117,7 +147,7 @@ func (s *simulation) renewedAndWhole(t *testing.T) *simRecovered {
 // A replica begins whole under its old raft id, before it hears of the new one. The partition does not stay without it.
 func TestRenewedAndThenWhole(t *testing.T) {
 	s := newCalm(t, 1, simShape{nodes: 4, stepsMax: 2_000_000})
-	x := s.renewedAndWhole(t)
+	x := s.renewedAndWhole()
 	s.nodes[2].boot()
 	s.until("its successor votes", func() bool {
 		return !slices.Contains(x.leader().Voters, 3) && x.inSync()
@@ -127,7 +157,7 @@ func TestRenewedAndThenWhole(t *testing.T) {
 // That replica keeps its old raft id for as long as the partition needs its vote.
 func TestRenewedAndThenNeeded(t *testing.T) {
 	s := newCalm(t, 1, simShape{nodes: 4, stepsMax: 2_000_000})
-	x := s.renewedAndWhole(t)
+	x := s.renewedAndWhole()
 	s.nodes[1].crash()
 	s.nodes[2].boot()
 	s.pass(30 * time.Second)
@@ -138,4 +168,18 @@ func TestRenewedAndThenNeeded(t *testing.T) {
 	s.until("its successor votes", func() bool {
 		return !slices.Contains(x.leader().Voters, 3) && x.inSync()
 	})
+}
+
+// One of two replicas is back before the leader has stepped down, incomplete at first and then whole. The leader can't
+// do without its vote, so a successor could never take its place.
+func TestOneOfTwoIsIncompleteAndThenWhole(t *testing.T) {
+	s := newCalm(t, 1, simShape{nodes: 4, stepsMax: 2_000_000})
+	x := s.damageOrders(1, 3)
+	s.pass(100 * time.Millisecond)
+	x.incompleteAndWhole(s.nodes[0])
+	x.node.boot()
+	s.until("both are in sync", func() bool { return len(x.leader().InSync) == 2 })
+	x.write()
+	s.ask(simMove("orders", 0, 1, 3, 2))
+	s.until("the move is done", func() bool { return x.inSync() && !x.row().Unfinished() })
 }
