@@ -79,12 +79,12 @@ func (r *replica) askOthers(m *mending) {
 	// older node that is asked all the same does not answer.
 	view := r.o.Router.View()
 	m.asked = slices.DeleteFunc(view.Others(), func(node kafka.BrokerID) bool {
-		return !r.isMetadata() && len(r.peers.on(node)) == 0
+		return !r.isMetadata() && (len(r.peers.on(node)) == 0 || view.Image.Level() < metadata.MendingLevel)
 	})
 	if len(m.asked) > 0 || !r.isIncomplete() {
 		m.rounds++
 	}
-	if m.isStoring || !r.isMetadata() && view.Image.Level() < metadata.MendingLevel {
+	if m.isStoring {
 		return
 	}
 	for _, node := range m.asked {

@@ -9,6 +9,8 @@ import (
 	"troupe/partition"
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // A damaged entry of the metadata sets a node's image back to before a recovery. By that image its replica was given
@@ -182,4 +184,32 @@ func TestOneOfTwoIsIncompleteAndThenWhole(t *testing.T) {
 	x.write()
 	s.ask(simMove("orders", 0, 1, 3, 2))
 	s.until("the move is done", func() bool { return x.inSync() && !x.row().Unfinished() })
+}
+
+// While a node of an older version is in the cluster, an incomplete replica is neither mended nor renewed. After the
+// upgrade it is mended, however long that took.
+func TestMendingWaitsForAnOlderNode(t *testing.T) {
+	calmSeeds(t, simShape{nodes: 4, stepsMax: 2_000_000}, func(t *testing.T, s *simulation) {
+		x := s.damageOrders(1, 2, 3)
+		x.node.boot()
+		// All simulated nodes are of this version, so the level is set in the view of the node.
+		setLevel := func(level int32) {
+			view := *x.node.tree.Router.View()
+			if b := view.Image.Broker(1); b != nil && b.Level != level {
+				changed := *b
+				changed.Level = level
+				view.Image, _ = view.Image.Apply([]record.KeyValue{metadata.BrokerRow(&changed)})
+				x.node.tree.Router.Set(&view)
+			}
+		}
+		end := s.st.Now().Add(time.Minute)
+		s.until("time passes", func() bool { setLevel(metadata.MendingLevel - 1); return s.st.Now().After(end) })
+		if x.inSync() || x.hearsOfRenewal(x.node) {
+			t.Fatalf("beside an older node it comes to %+v, led by %+v", x.row(), x.leader())
+		}
+		setLevel(metadata.MendingLevel)
+		if s.until("all are in sync", x.inSync); x.hearsOfRenewal(x.node) {
+			t.Error("the replica is made anew, though the others have a copy of its entry")
+		}
+	})
 }
