@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"troupe/actors/replica"
 	"troupe/actors/topology"
 	"troupe/partition/kafka"
 )
@@ -23,17 +22,13 @@ func (p *partitions) loseMemory(reason error) {
 			p.endNode(err)
 			return nil
 		}
-		if !errors.Is(reason, replica.ErrMetadataDamaged) {
-			reason = fmt.Errorf("its data folder is an older copy, such as a restored backup or the disk of a "+
-				"reverted machine: %w", reason)
-		}
 		p.endNode(fmt.Errorf("%w: %w", ErrMemoryLost, reason))
 		return nil
 	})
 }
 
-var errCountedOn = errors.New("the leader of a partition counts on a replica here, of which the folder has only an " +
-	"earlier one")
+var errCountedOn = errors.New("its data folder is an older copy, such as a restored backup or the disk of a reverted " +
+	"machine: the leader of a partition counts on a replica here, of which the folder has only an earlier one")
 
 // isCountedOn tells whether the replica that the metadata has on a node votes, as its leader says. A replica gets its
 // vote when it has the records, and begins when the earlier one of its node is gone. So a folder that still has the

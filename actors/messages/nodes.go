@@ -148,7 +148,7 @@ type GivenUp struct {
 }
 
 // Forgotten tells the parent of a replica that the node has to begin anew, since the replica lacks what it has
-// acknowledged: the node's disk is an older copy, or its log of the metadata is damaged.
+// acknowledged: the node's disk is an older copy, or its log of the metadata is damaged. Err tells the operator which.
 type Forgotten struct{ Err error }
 
 // AddressOf is a node's address in PIDs.

@@ -63,7 +63,8 @@ func (r *replica) turn() {
 	}
 	r.keepTicking()
 	if e.Forgotten != nil && r.parent != nil {
-		r.send(r.parent, &messages.Forgotten{Err: fmt.Errorf("%s: %w", r.o.Partition.Name, e.Forgotten)})
+		const words = "its data folder is an older copy, such as a restored backup or the disk of a reverted machine"
+		r.send(r.parent, &messages.Forgotten{Err: fmt.Errorf("%s: %s: %w", words, r.o.Partition.Name, e.Forgotten)})
 	}
 	if e.Stopped != nil {
 		panic(fmt.Errorf("the partition can't go on: %w", e.Stopped))

@@ -31,8 +31,8 @@ const (
 	mendRounds = 30
 )
 
-// ErrMetadataDamaged is the reason in messages.Forgotten where the replica of the metadata is incomplete for good.
-var ErrMetadataDamaged = errors.New("its log of the metadata is damaged, and can't be mended; look at its disk")
+// errMetadataDamaged is the reason in messages.Forgotten where the replica of the metadata is incomplete for good.
+var errMetadataDamaged = errors.New("its log of the metadata is damaged, and can't be mended; look at its disk")
 
 // A mending is a damaged entry for which the other replicas are asked.
 type mending struct {
@@ -177,7 +177,7 @@ func (r *replica) awaitRenewal() {
 	case !isLed || l.Broker == r.o.Broker || r.p.Damage() != nil && r.mending != nil && !r.mending.isHopeless():
 	case consensus.Term(l.Epoch) < r.o.Members.Since: // that one was given up: this one may be about to go on alone
 	case r.isMetadata(): // its raft id is that of the folder
-		r.send(r.parent, &messages.Forgotten{Err: ErrMetadataDamaged})
+		r.send(r.parent, &messages.Forgotten{Err: errMetadataDamaged})
 	case !view.IsLedWithout(r.o.Partition.Number, r.o.Broker): // without its vote no successor could be given one
 	case c.Coordinator != nil && view.Image.Level() >= metadata.MendingLevel:
 		// A replica that was mended from now on would take part under a raft id that is about to go.
