@@ -75,7 +75,7 @@ func (p *peers) on(node kafka.BrokerID) []uint64 {
 	return p.where(func(_ uint64, at kafka.BrokerID) bool { return at == node })
 }
 
-// isOutOfService tells whether a replica is out of service.
+// isOutOfService tells whether a replica has failed for good or is incomplete. Its node may be there all the same.
 func (p *peers) isOutOfService(id uint64) bool {
 	node, ok := p.nodes[id]
 	return ok && p.seen.IsOutOfService(p.number, node)
