@@ -14,19 +14,24 @@ const leadersPerPage = 64
 // leaders are who leads what, in pages of neighbouring partition numbers. A view that follows another one shares its
 // pages, but for those in which something has changed: thousands of partitions that find leaders one after the other
 // would have all of them copied as often.
-type leaders map[kafka.PartitionNumber]map[kafka.PartitionNumber]messages.Leader
+type leaders map[kafka.PartitionNumber]*page
+
+// A page has nil for a partition without a leader.
+type page [leadersPerPage]*messages.Leader
 
 func (l leaders) of(number kafka.PartitionNumber) (messages.Leader, bool) {
-	leader, ok := l[number/leadersPerPage][number]
-	return leader, ok
+	if p := l[number/leadersPerPage]; p != nil && p[number%leadersPerPage] != nil {
+		return *p[number%leadersPerPage], true
+	}
+	return messages.Leader{}, false
 }
 
 // all are the leaders in any order.
 func (l leaders) all() iter.Seq2[kafka.PartitionNumber, messages.Leader] {
 	return func(yield func(kafka.PartitionNumber, messages.Leader) bool) {
-		for _, page := range l {
-			for number, leader := range page {
-				if !yield(number, leader) {
+		for n, p := range l {
+			for i, leader := range p {
+				if leader != nil && !yield(n*leadersPerPage+kafka.PartitionNumber(i), *leader) {
 					return
 				}
 			}
@@ -34,22 +39,20 @@ func (l leaders) all() iter.Seq2[kafka.PartitionNumber, messages.Leader] {
 	}
 }
 
-// copied returns a copy, and a function that changes it: a partition has another leader in it, or with nil none.
+// copied returns a copy, and a function that changes it: a partition has another leader in it, or with nil none. The
+// leader is kept, and must not change any more.
 func (l leaders) copied() (out leaders, set func(kafka.PartitionNumber, *messages.Leader)) {
-	out, own := leaders{}, leaders{}
+	out = make(leaders, len(l))
 	maps.Copy(out, l)
 	return out, func(number kafka.PartitionNumber, leader *messages.Leader) {
 		n := number / leadersPerPage
-		if own[n] == nil {
-			own[n] = map[kafka.PartitionNumber]messages.Leader{}
-			maps.Copy(own[n], l[n])
+		switch out[n] {
+		case nil:
+			out[n] = &page{}
+		case l[n]:
+			out[n] = new(*l[n])
 		}
-		out[n] = own[n]
-		if leader != nil {
-			own[n][number] = *leader
-			return
-		}
-		if delete(own[n], number); len(own[n]) == 0 {
+		if out[n][number%leadersPerPage] = leader; *out[n] == (page{}) {
 			delete(out, n) // numbers are given once, and pages would stay for ever
 		}
 	}
