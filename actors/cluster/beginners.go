@@ -5,8 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"troupe/actors/messages"
 	"troupe/actors/topology"
+	"troupe/partition"
 	"troupe/partition/kafka"
 )
 
@@ -23,78 +26,68 @@ const (
 // over and over, and nodes are so busy with it that they take each other for dead. All nodes begin with the lowest
 // numbers of those that may find a leader, so that the replicas of a partition begin together.
 //
-// The bound is worth its code. Three nodes on two cores led 5,000 new partitions after 5.0 to 5.6 s with it, and after
-// 8 to 20 s without. Campaigns that are staggered by a millisecond each take 5.9 s, but don't slow down with the
-// machine: on one core they were not done after 30 s, and the bound was after 13.
+// The bound is worth its code. Three nodes on two cores lead 5,000 new partitions after 2.4 to 2.7 s with it, and after
+// 3.7 to 5.6 s without. Campaigns that are staggered by a millisecond each take 5.9 s, and don't slow down with the
+// machine: on one core they were not done after 30 s.
+//
+// About half of that time goes to making the 15,000 replicas: as many partitions of one replica, which send nothing,
+// take 1.4 s. The rest is the elections, with about 22 messages and 6 writes for each partition.
 type beginners struct {
-	since     map[kafka.PartitionNumber]time.Time
-	now       time.Time
-	postponed bool // there are more that could not begin
-	looking   bool // it will be looked again whether they can
+	since   map[kafka.PartitionNumber]time.Time
+	looking bool // a timer runs, for those who have had their time
 }
 
-// look forgets those who have found a leader, or had their time, before others may begin.
-func (b *beginners) look(view *topology.View, now time.Time) {
-	if b.since == nil {
-		b.since = map[kafka.PartitionNumber]time.Time{}
+// A dueReplica is one that should run, and does not.
+type dueReplica struct {
+	number kafka.PartitionNumber
+	wantedPartition
+	config partition.Config
+}
+
+// room forgets those who have found a leader, or had their time, and tells how many others may begin. They do so in
+// waves of a quarter of the bound at least, and share their syncs.
+func (b *beginners) room(view *topology.View, now time.Time) int {
+	maps.DeleteFunc(b.since, func(number kafka.PartitionNumber, since time.Time) bool {
+		_, isLed := view.LeaderOf(number)
+		return isLed || now.Sub(since) >= beginnerPatience
+	})
+	if free := beginnersMax - len(b.since); free >= beginnersMax/4 {
+		return free
 	}
-	for number, since := range b.since {
-		if _, ok := view.LeaderOf(number); ok || now.Sub(since) >= beginnerPatience {
-			delete(b.since, number)
+	return 0
+}
+
+// letBegin starts as many of the replicas that wait as there is room for. Those that may be led come first: the others
+// would be waited for in vain.
+func (p *partitions) letBegin(ctx actor.Context) {
+	if len(p.waiting) == 0 {
+		return
+	}
+	b, now := &p.beginners, p.system.Now()
+	room := b.room(p.router.View(), now)
+	for _, mayBeLed := range []bool{true, false} {
+		if room == 0 {
+			break
 		}
+		p.waiting = slices.DeleteFunc(p.waiting, func(d dueReplica) bool {
+			if room == 0 || p.mayBeLed(d.members) != mayBeLed {
+				return false
+			}
+			room--
+			b.since[d.number] = now
+			p.start(ctx, d.number, p.template.replicaOf(d.number, d.wantedPartition, d.config), d.members)
+			p.dismissSubstitute(d.number)
+			return true
+		})
 	}
-	b.postponed, b.now = false, now
-}
-
-// lookAgain tells, once, that time alone may let others begin, and when: as the first of those that look for a leader
-// have had their time.
-func (b *beginners) lookAgain() (after time.Duration, must bool) {
-	if !b.postponed || b.looking {
-		return 0, false
+	if len(p.waiting) > 0 && !b.looking {
+		b.looking = true
+		oldest := slices.MinFunc(slices.Collect(maps.Values(b.since)), time.Time.Compare)
+		p.after(max(oldest.Add(beginnerPatience).Sub(now), beginnerPatience/10), func() {
+			b.looking = false
+			p.reconcile(ctx)
+		})
 	}
-	b.looking = true
-	oldest := slices.MinFunc(slices.Collect(maps.Values(b.since)), time.Time.Compare)
-	return max(oldest.Add(beginnerPatience).Sub(b.now), beginnerPatience/10), true
-}
-
-// take has one begin; false where it has to wait.
-func (b *beginners) take(number kafka.PartitionNumber) bool {
-	if len(b.since) >= beginnersMax {
-		b.postponed = true
-		return false
-	}
-	b.since[number] = b.now
-	return true
-}
-
-// mayGoOn tells whether some have to wait, and need not any more.
-func (b *beginners) mayGoOn(view *topology.View) bool {
-	if !b.postponed {
-		return false
-	}
-	led := 0
-	for number := range b.since {
-		if _, ok := view.LeaderOf(number); ok {
-			led++
-		}
-	}
-	return led >= beginnersMax/4
-}
-
-// inOrder returns the partitions in the order in which their replicas begin. Those that may be led come first: the
-// others would be waited for in vain.
-func inOrder(
-	wanted map[kafka.PartitionNumber]wantedPartition, mayBeLed func(*messages.Members) bool,
-) []kafka.PartitionNumber {
-	var first, last []kafka.PartitionNumber
-	for _, number := range slices.Sorted(maps.Keys(wanted)) {
-		if mayBeLed(wanted[number].members) {
-			first = append(first, number)
-		} else {
-			last = append(last, number)
-		}
-	}
-	return append(first, last...)
 }
 
 // mayBeLed tells whether most nodes of a partition's replicas are there.

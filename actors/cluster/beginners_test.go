@@ -13,39 +13,30 @@ import (
 // No more replicas than are allowed look for a leader at once. Others may begin when many have found one, or had their
 // time.
 func TestBeginners(t *testing.T) {
-	router := topology.NewRouter()
-	b, now := &beginners{}, time.Unix(0, 0)
-	next := kafka.PartitionNumber(1)
-	begin := func() (n int) {
-		b.look(router.View(), now)
-		for ; b.take(next); next++ {
-			n++
+	view, now := topology.NewRouter().View(), time.Unix(0, 0)
+	b, next := &beginners{since: map[kafka.PartitionNumber]time.Time{}}, kafka.PartitionNumber(1)
+	begin := func() int {
+		room := b.room(view, now)
+		for range room {
+			b.since[next] = now
+			next++
 		}
-		return n
+		return room
+	}
+	lead := func(number kafka.PartitionNumber) {
+		view = view.WithRemoteLeaders(now, &messages.Leaders{Node: 2, Led: []messages.Led{
+			{Number: number, Leader: messages.Leader{Broker: 2, Replica: actors.At("2", "leader")}},
+		}})
 	}
 	if n := begin(); n != beginnersMax {
 		t.Fatalf("%d begin at first", n)
 	}
 	now = now.Add(time.Second)
-	b.look(router.View(), now)
-	b.take(next)
-	if after, must := b.lookAgain(); !must || after != beginnerPatience-time.Second {
-		t.Errorf("it is looked again after %v, %t", after, must)
-	}
-	if _, must := b.lookAgain(); must {
-		t.Error("it is looked again twice")
-	}
-	if n := begin(); n != 0 || b.mayGoOn(router.View()) {
-		t.Errorf("%d begin while no leader is known", n)
-	}
-	var led []messages.Led
 	for number := range kafka.PartitionNumber(beginnersMax / 4) {
-		led = append(led,
-			messages.Led{Number: number + 1, Leader: messages.Leader{Broker: 2, Replica: actors.At("2", "leader")}})
-	}
-	router.Set(router.View().WithRemoteLeaders(now, &messages.Leaders{Node: 2, Led: led}))
-	if !b.mayGoOn(router.View()) {
-		t.Error("nobody may begin though many have found a leader")
+		if n := begin(); n != 0 {
+			t.Fatalf("%d begin after %d have found a leader", n, number)
+		}
+		lead(number + 1)
 	}
 	if n := begin(); n != beginnersMax/4 {
 		t.Errorf("%d begin after %d have found a leader", n, beginnersMax/4)

@@ -107,9 +107,9 @@ func (p *partitions) replicas() *heldReplicas {
 			out.replicas = append(out.replicas, heldReplica{number, name, r.pid, r.members})
 		}
 	}
-	for number, m := range p.waiting {
-		if name, ok := image.NameOf(number); ok && p.isWanted(number) {
-			out.replicas = append(out.replicas, heldReplica{number, name, p.substitute, m})
+	for _, d := range p.waiting {
+		if p.isWanted(d.number) {
+			out.replicas = append(out.replicas, heldReplica{d.number, d.name, p.substitute, d.members})
 		}
 	}
 	slices.SortFunc(out.replicas, func(a, b heldReplica) int { return cmp.Compare(a.number, b.number) })

@@ -53,8 +53,8 @@ type partitions struct {
 	began     time.Time
 	ending    bool // the actor is, or this incarnation of it: the replicas end with it
 	beginners beginners
-	// waiting are the replicas that can't begin yet, and substitute is who answers in their names.
-	waiting    map[kafka.PartitionNumber]*messages.Members
+	// waiting are the replicas that can't begin yet, in the order of their numbers. substitute answers in their names.
+	waiting    []dueReplica
 	substitute *actor.PID
 }
 
@@ -106,8 +106,10 @@ func (p *partitions) Receive(ctx actor.Context) {
 	case *viewChanged:
 		p.notifyReplicas(ctx)
 		p.quorum(ctx)
-		if v := p.router.View(); v.Image != p.followed || p.departing || p.beginners.mayGoOn(v) {
+		if v := p.router.View(); v.Image != p.followed || p.departing {
 			p.reconcile(ctx)
+		} else {
+			p.letBegin(ctx)
 		}
 		p.tellCoordinators(ctx)
 		p.dropOrphans(ctx.Self())
@@ -138,6 +140,7 @@ func (p *partitions) started(ctx actor.Context) {
 	p.self, p.began = ctx.Self(), p.system.Now()
 	p.running = map[kafka.PartitionNumber]*running{}
 	p.stopping, p.dropping = map[string]kafka.PartitionNumber{}, map[kafka.PartitionNumber]bool{}
+	p.beginners.since = map[kafka.PartitionNumber]time.Time{}
 	view := p.router.View()
 	p.seen = view.Nodes
 	p.substitute = spawnSubstitute(ctx, p.system)
@@ -230,17 +233,14 @@ func (p *partitions) reconcile(ctx actor.Context) {
 		p.start(ctx, kafka.MetadataPartition, p.template.metadataReplica(folder.ClusterID, folder.Replica),
 			p.metadataMembers())
 	}
-	if view.Damaged {
+	// Until the controller has registered this folder, the replicas that the metadata names are those of another one.
+	if me := image.Broker(p.nodeID); view.Damaged || me == nil || me.StoreID != folder.StoreID {
 		p.followed = nil
 		return
 	}
-	wanted := partitionsOf(image, p.nodeID)
-	if me := image.Broker(p.nodeID); me == nil || me.StoreID != folder.StoreID {
-		return // its replicas were those of another folder: this one's are named when the controller has registered it
-	}
-	p.beginners.look(view, p.system.Now())
-	configs, waiting := map[string]partition.Config{}, map[kafka.PartitionNumber]*messages.Members{}
-	for _, number := range inOrder(wanted, p.mayBeLed) {
+	wanted, configs := partitionsOf(image, p.nodeID), map[string]partition.Config{}
+	var due []dueReplica
+	for _, number := range slices.Sorted(maps.Keys(wanted)) {
 		w := wanted[number]
 		r := p.running[number]
 		if r != nil && r.raftID == 0 && w.members.Survivor == w.raftID { // an operator has it go on after all
@@ -259,14 +259,13 @@ func (p *partitions) reconcile(ctx actor.Context) {
 			configs[w.name.Topic] = config
 		}
 		if r == nil {
-			if !view.Complete && !p.held[number] {
-				continue
+			switch {
+			case !view.Complete && !p.held[number]:
+			case len(w.members.Nodes) > 1:
+				due = append(due, dueReplica{number, w, config})
+			default:
+				p.start(ctx, number, p.template.replicaOf(number, w, config), w.members)
 			}
-			if len(w.members.Nodes) > 1 && !p.beginners.take(number) {
-				waiting[number] = w.members
-				continue
-			}
-			p.start(ctx, number, p.template.replicaOf(number, w, config), w.members)
 			continue
 		}
 		if r.config != config && !r.ended {
@@ -279,13 +278,8 @@ func (p *partitions) reconcile(ctx actor.Context) {
 		}
 	}
 	p.tellCoordinators(ctx)
-	p.wait(waiting)
-	if after, must := p.beginners.lookAgain(); must {
-		p.after(after, func() {
-			p.beginners.looking = false
-			p.reconcile(ctx)
-		})
-	}
+	p.wait(due)
+	p.letBegin(ctx)
 	p.stopOthers(ctx, wanted)
 }
 

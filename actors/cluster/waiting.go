@@ -1,8 +1,8 @@
 package cluster
 
 import (
-	"maps"
-	"slices"
+	"cmp"
+	"sort"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -49,17 +49,29 @@ func (s *substitute) Receive(ctx actor.Context) {
 }
 
 // wait takes over which replicas have to wait.
-func (p *partitions) wait(waiting map[kafka.PartitionNumber]*messages.Members) {
-	for _, number := range slices.Sorted(maps.Keys(waiting)) {
-		if p.waiting[number] == nil {
-			p.system.Alias(messages.ReplicaName(number), p.substitute)
+func (p *partitions) wait(waiting []dueReplica) {
+	for _, d := range waiting {
+		if !isAmong(p.waiting, d.number) {
+			p.system.Alias(messages.ReplicaName(d.number), p.substitute)
 		}
 	}
-	for _, number := range slices.Sorted(maps.Keys(p.waiting)) {
-		if waiting[number] == nil && p.running[number] == nil {
-			// Otherwise the name goes to the replica when that is there
-			p.system.Unalias(messages.ReplicaName(number), p.substitute)
+	for _, d := range p.waiting {
+		if !isAmong(waiting, d.number) {
+			p.dismissSubstitute(d.number)
 		}
 	}
 	p.waiting = waiting
+}
+
+// dismissSubstitute is for a replica that waits no more. One that was started takes its name by itself.
+func (p *partitions) dismissSubstitute(number kafka.PartitionNumber) {
+	if p.running[number] == nil {
+		p.system.Unalias(messages.ReplicaName(number), p.substitute)
+	}
+}
+
+// isAmong looks for a partition among replicas that are in the order of their numbers.
+func isAmong(due []dueReplica, number kafka.PartitionNumber) bool {
+	_, is := sort.Find(len(due), func(i int) int { return cmp.Compare(number, due[i].number) })
+	return is
 }

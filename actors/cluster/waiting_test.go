@@ -148,11 +148,11 @@ func TestNamesOfReplicasThatWait(t *testing.T) {
 		_, ok := system.Actors().ProcessRegistry.GetLocal(messages.ReplicaName(number))
 		return ok
 	}
-	p.wait(map[kafka.PartitionNumber]*messages.Members{5: {}, 6: {}})
+	p.wait([]dueReplica{{number: 5}, {number: 6}})
 	if !known(5) || !known(6) {
 		t.Error("nobody answers for replicas that wait")
 	}
-	p.wait(map[kafka.PartitionNumber]*messages.Members{6: {}})
+	p.wait([]dueReplica{{number: 6}})
 	if known(5) || !known(6) {
 		t.Error("5 does not wait any more, and 6 does")
 	}
@@ -164,19 +164,20 @@ func TestNamesOfReplicasThatWait(t *testing.T) {
 
 // Partitions that can't be led now don't keep others waiting.
 func TestOrderOfBeginners(t *testing.T) {
-	p := &partitions{nodeID: 1, router: topology.NewRouter()}
-	p.router.Set(p.router.View().WithNodeUp(2))
-	on := func(nodes ...kafka.BrokerID) wantedPartition {
-		m := &messages.Members{Nodes: map[uint64]kafka.BrokerID{}}
-		for i, node := range nodes {
-			m.Nodes[uint64(i+1)] = node
+	const all = beginnersMax + 2
+	rows := make([]string, all)
+	for i := range rows {
+		other := 2
+		if i == 3 || i == 7 {
+			other = 3 // which is not there
 		}
-		return wantedPartition{members: m}
+		rows[i] = fmt.Sprintf(`{"number":%d,"replicas":[{"broker":1,"raft":1},{"broker":%d,"raft":2}]}`, i+1, other)
 	}
-	wanted := map[kafka.PartitionNumber]wantedPartition{
-		4: on(1, 3), 5: on(1, 3, 4), 6: on(1, 2, 3), 7: on(1), 8: on(1, 2, 3, 4), 9: on(1, 2),
-	}
-	if got := fmt.Sprint(inOrder(wanted, p.mayBeLed)); got != "[6 7 9 4 5 8]" {
-		t.Errorf("they begin in the order %s", got)
+	view := *viewOf(t, strings.Join(rows, ",")).WithNodeUp(2)
+	view.Complete = true
+	st, p, _ := startPartitionsOn(t, logstoretest.NewMemory(func(sync func()) { sync() }), &view)
+	st.Run(func() bool { return len(p.running) > 0 }, 1000)
+	if len(p.waiting) != 2 || p.waiting[0].number != 4 || p.waiting[1].number != 8 {
+		t.Errorf("these wait: %v", p.waiting)
 	}
 }
