@@ -17,7 +17,7 @@ func (p *Partition) Step(m *pb.Message) {
 	case m.GetType() == pb.MsgSnap || m.GetTo() != p.o.RaftID: // that may be for an earlier replica of this node
 		return
 	case isWakeUp(m):
-		p.takeWakeUp()
+		p.takeWakeUp(m)
 		return
 	}
 	for _, e := range m.GetEntries() {

@@ -172,6 +172,7 @@ func (p *Partition) Ready(now time.Time) Effects {
 		}
 	}
 	p.replicated()
+	p.rest()
 	if p.observing {
 		p.observing = false
 		p.observe(now)
@@ -282,6 +283,7 @@ func (p *Partition) begin(now time.Time) {
 		p.active[id] = now
 	}
 	p.beginSettling()
+	p.unused = p.replica.Last() == 1 && len(p.state.configuration.Voters) > 1
 }
 
 // trim lets go of entries that neither raft nor a reader needs in memory.

@@ -32,6 +32,12 @@ type quiescence struct {
 	asleep bool
 	woken  bool // since the last Ready
 	calm   int  // ticks for which a leader might have slept
+	// unused says that the leader has nothing but the partition's first entry. It sleeps as soon as the others have
+	// that: thousands of new partitions would keep a node busy with their ticks. begin sets it, and Wake clears it.
+	unused bool
+	// offered is what the leader has said in this turn, unless Wake was called since. Ready looks at it after it has
+	// applied what came before.
+	offered *Rest
 }
 
 // IsAsleep tells whether the replica needs no ticks.
@@ -43,12 +49,12 @@ func (p *Partition) Wake() {
 		f.answered = false
 	}
 	p.woken = p.woken || p.asleep
-	p.asleep, p.calm = false, 0
+	p.asleep, p.calm, p.unused, p.offered = false, 0, false, nil
 }
 
 // AwaitFirst has a replica of a new partition sleep until it is asked for its vote by the first one, which does so as
 // soon as it has begun. Thousands that begin at once would otherwise not wait long enough for that, and ask each other.
-// The first one may have asked before this one was there. So it gets a wake-up, and asks again.
+// The first one may have asked before this one was there. So it gets a wake-up, which counts as a pre-vote.
 func (p *Partition) AwaitFirst() {
 	p.asleep = true
 	p.sendWakeUp(p.o.Founding[0])
@@ -68,11 +74,16 @@ func (p *Partition) Tick(now time.Time) {
 	case !p.mayRest(isDue):
 		p.calm = 0
 	case isDue:
-		p.asleep = true
-		p.out.Rest = &Rest{p.o.RaftID, p.replica.Term(), p.replica.Last()}
+		p.beginRest()
 		return
 	}
 	p.replica.Tick()
+}
+
+// beginRest has a leader sleep, and tell the others.
+func (p *Partition) beginRest() {
+	p.asleep, p.unused, p.observing = true, false, true
+	p.out.Rest = &Rest{p.o.RaftID, p.replica.Term(), p.replica.Last()}
 }
 
 // mayRest tells whether a leader has nothing to say and waits for nothing. Once it is due to sleep the others must have
@@ -100,11 +111,18 @@ func (p *Partition) mayRest(isDue bool) bool {
 	return rests
 }
 
-// Rest has a follower sleep whose leader does, where it knows as much.
-func (p *Partition) Rest(m Rest) {
-	if p.live[m.Leader] && p.replica.Leader() == m.Leader && !p.replica.IsLeader() && p.replica.Term() == m.Term &&
-		p.replica.Last() == m.Last && p.state.applied == m.Last && p.installing == 0 {
+// Rest has a follower sleep whose leader does, where it knows as much after the next Ready.
+func (p *Partition) Rest(m Rest) { p.offered = &m }
+
+// rest has a replica sleep that needs no tick for that.
+func (p *Partition) rest() {
+	if m := p.offered; m != nil && p.live[m.Leader] && p.replica.Leader() == m.Leader && !p.replica.IsLeader() &&
+		p.replica.Term() == m.Term && p.replica.Last() == m.Last && p.state.applied == m.Last && p.installing == 0 {
 		p.asleep = true
+	}
+	p.offered = nil
+	if p.unused && p.mayRest(true) {
+		p.beginRest()
 	}
 }
 
@@ -118,7 +136,7 @@ func (p *Partition) wakes(m *pb.Message) bool {
 	switch m.GetType() {
 	case pb.MsgHeartbeat:
 		return term == own && (m.GetFrom() != p.replica.Leader() || consensus.Index(m.GetCommit()) > p.state.applied)
-	case pb.MsgHeartbeatResp:
+	case pb.MsgHeartbeatResp, pb.MsgPreVoteResp, pb.MsgVoteResp:
 		return false
 	case pb.MsgAppResp:
 		return m.GetReject()
@@ -153,14 +171,14 @@ func (p *Partition) sendWakeUp(to uint64) {
 // isWakeUp tells whether a message is one of sendWakeUp. Raft has none that says no to a heartbeat, and never sees it.
 func isWakeUp(m *pb.Message) bool { return m.GetType() == pb.MsgHeartbeatResp && m.GetReject() }
 
-// takeWakeUp wakes the leader, and has the first replica of a new partition ask for votes. A follower that is woken
-// would miss its leader, which sleeps.
-func (p *Partition) takeWakeUp() {
+// takeWakeUp wakes the leader. A follower that is woken would miss its leader, which sleeps. To the first replica of a
+// new partition a wake-up is a pre-vote, which binds nobody.
+func (p *Partition) takeWakeUp(m *pb.Message) {
 	switch {
 	case p.replica.IsLeader():
 		p.Wake()
 	case p.IsNew() && slices.Index(p.o.Founding, p.o.RaftID) == 0:
-		p.Campaign()
+		p.replica.Step(&pb.Message{Type: pb.MsgPreVoteResp.Enum(), To: m.To, From: m.From, Term: new(uint64(1))})
 	}
 }
 

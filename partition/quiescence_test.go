@@ -23,16 +23,24 @@ func TestFollowerWithoutTheLastCommitStaysAwake(t *testing.T) {
 	if follower.p.state.applied != r.Last-1 {
 		t.Fatalf("it has applied entry %d of %d", follower.p.state.applied, r.Last)
 	}
-	if follower.p.Rest(r); follower.p.IsAsleep() {
+	sleeps := func() bool {
+		follower.p.Rest(r)
+		follower.turn()
+		return follower.p.IsAsleep()
+	}
+	if sleeps() {
 		t.Error("it sleeps, and lacks the last record")
 	}
 	c.settle()
-	if follower.p.Rest(r); !follower.p.IsAsleep() {
+	if !sleeps() {
 		t.Error("it does not sleep once it has everything")
 	}
-	follower.p.SetLive([]uint64{2})
+	follower.p.Rest(r)
 	follower.p.Wake()
-	if follower.p.Rest(r); follower.p.IsAsleep() {
+	if follower.turn(); follower.p.IsAsleep() {
+		t.Error("it sleeps, though it was woken after the leader's word")
+	}
+	if follower.p.SetLive([]uint64{2}); sleeps() {
 		t.Error("it sleeps by the word of a leader whose node is dead")
 	}
 }
@@ -117,9 +125,27 @@ func TestLateReplicaWakesTheFirst(t *testing.T) {
 	c := newCluster(t, 3, 3)
 	first := c.node(1)
 	first.p.Campaign()
-	first.p.Ready(first.now) // whose messages are lost
+	first.waiting = first.p.Ready(first.now).Writes // the messages are lost
 	c.node(2).p.AwaitFirst()
 	if c.settle(); !first.p.serving {
 		t.Error("nobody leads")
+	}
+}
+
+// The leader of a new partition sleeps without a tick, but not once it was woken. The answers that come then may be
+// older than the cause, and only a heartbeat would tell it that it is replaced.
+func TestWokenLeaderOfNewPartitionNeedsTicks(t *testing.T) {
+	c := newCluster(t, 3, 3)
+	first := c.node(1)
+	first.p.Campaign()
+	for !first.p.serving {
+		c.deliver()
+		for _, id := range []uint64{2, 3, 1} {
+			c.node(id).sync()
+		}
+	}
+	first.p.Wake()
+	if c.settle(); first.p.IsAsleep() {
+		t.Error("it sleeps")
 	}
 }

@@ -21,11 +21,12 @@ type settling struct {
 // nowhere is where a log start is moved to by an entry that changes nothing.
 const nowhere = -1
 
-// beginSettling is for a leader that begins. The only voter has voted for itself, and with that what it knew to be
-// committed went to its disk; what it has heard since may not be there.
+// beginSettling is for a leader that begins. The founding configuration has none before it. The only voter has voted
+// for itself, and with that what it knew to be committed went to its disk; what it has heard since may not be there.
 func (p *Partition) beginSettling() {
 	c := &p.state.configuration
-	p.settling = settling{isSettled: len(c.Voters) == 1 && !c.Joint() && p.reconfigured < p.replica.Term()}
+	isAlone := len(c.Voters) == 1 && !c.Joint() && p.reconfigured < p.replica.Term()
+	p.settling = settling{isSettled: c.Index == 0 || isAlone}
 }
 
 // settle proposes the entry that is needed; it tells whether it did. That is so on the way to the wish as well: a node

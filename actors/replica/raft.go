@@ -15,8 +15,8 @@ import (
 
 const (
 	// A partition that is new has no leader whom anybody could wait for. Its first replica asks for votes when it
-	// begins, and again when another replica begins and wakes it (Partition.AwaitFirst). A wake-up may be lost, so it
-	// also asks at growing intervals until it has won the pre-vote.
+	// begins, and one that begins later gives its pre-vote unasked (Partition.AwaitFirst). That may be lost, so the
+	// first also asks at growing intervals until it has won the pre-vote.
 	foundingPause    = 200 * time.Millisecond
 	foundingPauseMax = time.Second
 	// foundingPatience is how long the others wait for it, as long as its node is there.
