@@ -27,9 +27,10 @@ type consuming struct {
 	partitions                           []int32
 	count                                int
 	timeout                              time.Duration
-	there                                int32           // how many partitions the topic has
+	id                                   kadm.TopicID    // tells the topic from a later one of its name
+	there                                []int32         // the partitions to begin with, but for a group
 	assigned                             context.Context // is done once the group has first said what to read
-	unread                               []int32         // see noteUnread
+	positions                            positions
 }
 
 // numbered is where to begin as a number; -1 where it is none.
@@ -48,7 +49,10 @@ func newConsume(c *console) *cobra.Command {
 		SuggestFor: []string{"sub", "subscribe", "read"},
 		Long: `Print the values of a topic's records, one a line, as they come, until Ctrl+C.
 Without --from-beginning it begins with what is published from now on; a group does so the first time, and later begins
-where it stopped.`,
+where it stopped.
+
+With --timeout it ends with 0 once all is read of its partitions; those of a group's member are the ones assigned to it
+at that moment. It ends with 1 where a leader does not answer, or has records that do not come.`,
 		Example: "  troupe consume orders --from-beginning\n  troupe consume orders --group billing -n 100 --json",
 	}
 	b := withBroker(c, cmd,
@@ -74,15 +78,17 @@ where it stopped.`,
 		}
 		ctx, stop := interruptible(cmd.Context())
 		defer stop()
-		if err := b.admin(ctx, func(a *kadm.Client) error { return q.isThere(ctx, a) }); err != nil {
+		starts, err := b.findStarts(ctx, &q)
+		if err != nil {
 			return err
 		}
+		o = append(o, starts...)
 		client, err := b.connect(ctx, append(o, kgo.FetchMaxWait(fetchWait), kgo.KeepRetryableFetchErrors())...)
 		if err != nil {
 			return err
 		}
 		defer leave(client)
-		return failed(b.consume(ctx, client, q))
+		return failed(b.consume(ctx, client, &q))
 	}
 	return cmd
 }
@@ -108,7 +114,10 @@ func (q *consuming) isThere(ctx context.Context, a *kadm.Client) error {
 	if err != nil {
 		return err
 	}
-	q.there = int32(len(t.Partitions))
+	q.id, q.there = t.ID, q.partitions
+	if len(q.partitions) == 0 {
+		q.there = t.Partitions.Numbers()
+	}
 	for _, p := range q.partitions {
 		if _, ok := t.Partitions[p]; !ok {
 			return fmt.Errorf("topic %s has no partition %d", q.topic, p)
@@ -121,10 +130,7 @@ func (q *consuming) isThere(ctx context.Context, a *kadm.Client) error {
 	// What fails with partitions that are not to be read is no matter
 	starts, failedStarts := a.ListStartOffsets(ctx, q.topic)
 	ends, failedEnds := a.ListEndOffsets(ctx, q.topic)
-	for _, p := range t.Partitions.Numbers() {
-		if len(q.partitions) > 0 && !slices.Contains(q.partitions, p) {
-			continue
-		}
+	for _, p := range q.there {
 		start, hasStart := starts.Lookup(q.topic, p)
 		end, hasEnd := ends.Lookup(q.topic, p)
 		if !hasStart || !hasEnd || start.Err != nil || end.Err != nil {
@@ -139,19 +145,22 @@ func (q *consuming) isThere(ctx context.Context, a *kadm.Client) error {
 	return nil
 }
 
-func (q *consuming) options() ([]kgo.Opt, error) {
-	start := kgo.NewOffset().AtEnd()
-	if q.fromBeginning || q.offset == "earliest" {
-		start = kgo.NewOffset().AtStart()
-	}
-	reset := kgo.ConsumeResetOffset(start)
-	if at := q.numbered(); at >= 0 {
-		start = kgo.NewOffset().At(at)
-		reset = kgo.ConsumeResetOffset(kgo.NoResetOffset()) // an offset that is gone is not another one
-	} else if !slices.Contains([]string{"", "earliest", "latest"}, q.offset) {
-		return nil, fmt.Errorf("--offset %s: it must be a number, earliest or latest", q.offset)
-	}
+// start is where to begin in a partition, unless a group has committed an offset.
+func (q *consuming) start() kgo.Offset {
 	switch {
+	case q.numbered() >= 0:
+		return kgo.NewOffset().At(q.numbered())
+	case q.fromBeginning, q.offset == "earliest":
+		return kgo.NewOffset().AtStart()
+	}
+	return kgo.NewOffset().AtEnd()
+}
+
+// options leave it to the client where to go on once an offset is deleted: it takes the oldest record that is left.
+func (q *consuming) options() ([]kgo.Opt, error) {
+	switch {
+	case q.numbered() < 0 && !slices.Contains([]string{"", "earliest", "latest"}, q.offset):
+		return nil, fmt.Errorf("--offset %s: it must be a number, earliest or latest", q.offset)
 	case q.count < 0:
 		return nil, fmt.Errorf("--max-messages %d: it must be a number of records, or 0 for no end", q.count)
 	case q.timeout < 0:
@@ -164,71 +173,53 @@ func (q *consuming) options() ([]kgo.Opt, error) {
 		q.assigned = assigned
 		var member *kgo.Client
 		return []kgo.Opt{
-			kgo.ConsumeTopics(q.topic), kgo.ConsumerGroup(q.group), kgo.ConsumeResetOffset(start),
+			kgo.ConsumeTopics(q.topic), kgo.ConsumerGroup(q.group), kgo.ConsumeStartOffset(q.start()),
 			kgo.DisableAutoCommit(),
-			kgo.OnPartitionsAssigned(func(_ context.Context, c *kgo.Client, _ map[string][]int32) {
+			// Partitions that are lost with the group are kept: a member that was thrown out has not read all.
+			kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
+				q.positions.forget(gone[q.topic])
+			}),
+			kgo.OnPartitionsAssigned(func(_ context.Context, c *kgo.Client, added map[string][]int32) {
 				member = c
+				q.positions.begin(allAt(added[q.topic], kgo.NewOffset().AtEnd())) // not known until offsets are fetched
 				begin()
 			}),
 			kgo.AdjustFetchOffsetsFn(func(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (
 				map[string]map[int32]kgo.Offset, error,
 			) {
-				q.noteStart(ctx, member, offsets[q.topic])
+				// The start is committed, as by Kafka's consumers (SubscriptionState.allConsumed): a group that gets
+				// nothing now would miss what comes before it is there again.
+				if fixed := q.fixStarts(ctx, member, offsets[q.topic]); len(fixed) > 0 {
+					member.CommitOffsetsSync(ctx, map[string]map[int32]kgo.EpochOffset{q.topic: fixed}, nil)
+				}
+				q.positions.begin(offsets[q.topic])
 				return offsets, nil
 			}),
 		}, nil
-	case len(q.partitions) > 0:
-		at := map[int32]kgo.Offset{}
-		for _, p := range q.partitions {
-			at[p] = start
-		}
-		return []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{q.topic: at}), reset}, nil
+	case q.numbered() >= 0:
+		return []kgo.Opt{kgo.ConsumeResetOffset(kgo.NoResetOffset())}, nil // an offset that is gone is not another one
 	}
-	return []kgo.Opt{kgo.ConsumeTopics(q.topic), kgo.ConsumeStartOffset(start), reset}, nil
-}
-
-// noteStart has a group begin at a fixed place with each partition for which it has committed no offset, and commits
-// that, as Kafka's consumers do (SubscriptionState.allConsumed): a group that gets nothing now would miss what comes
-// before it is there again. Where a partition can't be asked at the moment it is left as it is.
-func (q *consuming) noteStart(ctx context.Context, member *kgo.Client, offsets map[int32]kgo.Offset) {
-	isNew := func(o kgo.Offset) bool { return o.EpochOffset().Offset < 0 }
-	if !slices.ContainsFunc(slices.Collect(maps.Values(offsets)), isNew) {
-		return
-	}
-	asking, cancel := context.WithTimeout(ctx, reachWithin)
-	defer cancel()
-	list := kadm.NewClient(member).ListEndOffsets
-	if q.fromBeginning {
-		list = kadm.NewClient(member).ListStartOffsets
-	}
-	listed, _ := list(asking, q.topic) // what fails has no offset in it
-	starts := map[int32]kgo.EpochOffset{}
-	for p, o := range offsets {
-		if at, ok := listed.Lookup(q.topic, p); ok && at.Err == nil && isNew(o) {
-			offsets[p] = kgo.NewOffset().At(at.Offset)
-			starts[p] = offsets[p].EpochOffset()
-		}
-	}
-	member.CommitOffsetsSync(ctx, map[string]map[int32]kgo.EpochOffset{q.topic: starts}, nil)
+	return nil, nil
 }
 
 // joinWithin is how long a group may take to begin: members that have died are waited for.
 const joinWithin = time.Minute
 
 // poll waits for so many records at most. It is over when the context has ended, or none has come for as long as
-// --timeout says. Of a group's time only what follows its first assignment counts: until then others may have to be
+// wait says. Of a group's time only what follows its first assignment counts: until then others may have to be
 // waited for, for the coordinator's group.initial.rebalance.delay.ms at least.
-func (q *consuming) poll(ctx context.Context, client *kgo.Client, records int) (fetches kgo.Fetches, over bool) {
+func (q *consuming) poll(ctx context.Context, client *kgo.Client, records int, wait time.Duration) (
+	fetches kgo.Fetches, over bool,
+) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
-	if q.timeout > 0 {
+	if wait > 0 {
 		silence := time.AfterFunc(joinWithin, end)
 		defer silence.Stop()
-		defer q.onceAssigned(func() { silence.Reset(q.timeout) })()
+		defer q.onceAssigned(func() { silence.Reset(wait) })()
 	}
 	for unknown := 0; ; {
 		fetches = client.PollRecords(ctx, records)
-		q.noteUnread(fetches)
 		if slices.ContainsFunc(fetches.Errors(), isOfUnknownTopic) {
 			unknown++
 		}
@@ -261,16 +252,6 @@ func isOfUnknownTopic(e kgo.FetchError) bool { return errors.Is(e.Err, kerr.Unkn
 func isAskedAgain(e kgo.FetchError) bool {
 	refused, ok := e.Err.(*kerr.Error) //nolint:errorlint // errors of the group wrap theirs
 	return ok && refused.Retriable && refused != kerr.CorruptMessage
-}
-
-// noteUnread keeps which partitions could not be read from their leader's disk, and have given no record since.
-func (q *consuming) noteUnread(fetches kgo.Fetches) {
-	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		q.unread = slices.DeleteFunc(q.unread, func(other int32) bool { return other == p.Partition })
-		if errors.Is(p.Err, kerr.KafkaStorageError) {
-			q.unread = append(q.unread, p.Partition)
-		}
-	})
 }
 
 // onceAssigned calls f when it is known what to read, unless stop is called before.
@@ -307,7 +288,7 @@ func (q *consuming) joinsAgain(err error) bool {
 }
 
 // consume prints records until there are as many as were wanted, nothing comes any more, or the context ends.
-func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) error {
+func (b *broker) consume(ctx context.Context, client *kgo.Client, q *consuming) error {
 	out := bufio.NewWriter(b.c.out)
 	reading, end := context.WithCancel(ctx)
 	defer end()
@@ -318,8 +299,10 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 	unheard.Stop() // until it is known what to read
 	defer q.onceAssigned(func() { unassigned.Stop(); unheard.Reset(hintAfter) })()
 	go q.watchLeaders(reading, client, b.lookout)
+	wait := q.timeout
+	var giveUpAt time.Time // is set while nothing comes though not all is read
 	for left := cmp.Or(q.count, math.MaxInt); left > 0; {
-		fetches, over := q.poll(reading, client, min(left, 10_000))
+		fetches, over := q.poll(reading, client, min(left, 10_000), wait)
 		var damage error // what other partitions have given is printed first
 		for _, e := range fetches.Errors() {
 			if errors.Is(e.Err, kerr.CorruptMessage) {
@@ -332,6 +315,7 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 			if err := b.printRecord(out, r, q); err != nil {
 				return err
 			}
+			q.positions.advance(r)
 			left--
 		}
 		if err := out.Flush(); err != nil {
@@ -339,6 +323,7 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 		}
 		if fetches.NumRecords() > 0 {
 			unheard.Stop()
+			wait, giveUpAt = q.timeout, time.Time{}
 		}
 		if q.group != "" && fetches.NumRecords() > 0 {
 			if err := client.CommitUncommittedOffsets(context.WithoutCancel(ctx)); err != nil {
@@ -350,19 +335,33 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q consuming) e
 			return nil
 		case damage != nil:
 			return damage
+		case over && q.group != "" && q.assigned.Err() == nil:
+			return fmt.Errorf("group %s has not said within %s what to read; see 'troupe group describe %s'",
+				q.group, joinWithin, q.group)
 		case over:
 			b.lookout.hush() // brokers are asked that nobody needs
-			return q.isRead(ctx, client)
+			giveUpAt, wait = cmp.Or(giveUpAt, time.Now().Add(catchUpWithin)), askEndAgainAfter
+			isLast := time.Now().After(giveUpAt)
+			if err := q.isRead(ctx, client); err == nil || ctx.Err() != nil {
+				return nil
+			} else if isLast || errors.Is(err, errDeleted) {
+				return err
+			}
+			client.ForceMetadataRefresh() // the client may still wait for a leader of before, which is frozen
 		}
 	}
 	return nil
 }
 
 // watchLeaders tells a person which partitions have had no leader for longer than a change of leaders takes, and when
-// all have one again: the client waits for them without a word.
+// all have one again: the client waits for them without a word. It also takes up partitions that the client has found.
 func (q *consuming) watchLeaders(ctx context.Context, client *kgo.Client, l *lookout) {
 	var before, said string
 	lookOften(ctx, func(time.Time) {
+		q.takeUpNew(client, func(p int32) bool {
+			leader, _, _ := client.PartitionLeader(q.topic, p)
+			return leader >= 0
+		})
 		now := strings.Join(q.leaderless(client), "\n  ")
 		switch {
 		case now == said || now != before && now != "":
@@ -380,9 +379,8 @@ func (q *consuming) watchLeaders(ctx context.Context, client *kgo.Client, l *loo
 // leaderless names the partitions to read of which the client knows that they have no leader.
 func (q *consuming) leaderless(client *kgo.Client) []string {
 	var names []string
-	for p := range q.there {
-		_, _, err := client.PartitionLeader(q.topic, p)
-		if errors.Is(err, kerr.LeaderNotAvailable) && (len(q.partitions) == 0 || slices.Contains(q.partitions, p)) {
+	for _, p := range slices.Sorted(maps.Keys(q.positions.now())) {
+		if _, _, err := client.PartitionLeader(q.topic, p); errors.Is(err, kerr.LeaderNotAvailable) {
 			names = append(names, fmt.Sprintf("%s-%d", q.topic, p))
 		}
 	}
@@ -394,7 +392,7 @@ func (q *consuming) errUnread(partition int32) error {
 		"to go on, and 'troupe manual failures' what else to do", q.topic, partition)
 }
 
-func (b *broker) printRecord(w *bufio.Writer, r *kgo.Record, q consuming) error {
+func (b *broker) printRecord(w *bufio.Writer, r *kgo.Record, q *consuming) error {
 	if b.c.json {
 		if err := w.Flush(); err != nil {
 			return err

@@ -5,50 +5,135 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// isRead tells, once nothing has come for a while, whether that was for want of records.
+const (
+	// catchUpWithin is how long the command reads on in vain, once --timeout is over and not all is read. A record may
+	// just have been published, or a leader may be about to change.
+	catchUpWithin    = 5 * time.Second
+	askEndAgainAfter = time.Second
+)
+
+// isRead compares the positions with what the leaders have now. The error names the first partition that is in doubt.
 func (q *consuming) isRead(ctx context.Context, client *kgo.Client) error {
-	if q.group != "" && q.assigned.Err() == nil {
-		return fmt.Errorf("group %s has not said within %s what to read; see 'troupe group describe %s'",
-			q.group, joinWithin, q.group)
-	}
-	if len(q.unread) > 0 {
-		return q.errUnread(q.unread[0])
-	}
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()
 	t, err := describeNow(ctx, client, q.topic)
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+	if errors.Is(err, kerr.UnknownTopicOrPartition) || err == nil && t.TopicID != q.id {
 		return refusal("topic "+q.topic, errDeleted, "")
-	} else if err != nil {
-		return refusal("there may be more records", err, "")
 	}
-	answers := map[int32]bool{-1: false} // by leader
-	for _, p := range t.Partitions {
-		if len(q.partitions) > 0 && !slices.Contains(q.partitions, p.Partition) {
-			continue
+	q.takeUpNew(client, func(p int32) bool { return int(p) < len(t.Partitions) })
+	positions := q.positions.now()
+	doubts := make([]error, len(positions))
+	var asking sync.WaitGroup // all at once: a frozen leader must not use up the time of the others
+	for i, p := range slices.Sorted(maps.Keys(positions)) {
+		j := slices.IndexFunc(t.Partitions, func(d kmsg.MetadataResponseTopicPartition) bool {
+			return d.Partition == p
+		})
+		if j < 0 || t.Partitions[j].Leader < 0 {
+			return q.errNoAnswer(p, cmp.Or[error](err, kerr.LeaderNotAvailable))
 		}
-		if _, asked := answers[p.Leader]; !asked {
-			_, err := client.Broker(int(p.Leader)).RetriableRequest(ctx, kmsg.NewPtrApiVersionsRequest())
-			answers[p.Leader] = err == nil
+		l := leader{client.Broker(int(t.Partitions[j].Leader)), q.topic, q.id, p, t.Partitions[j].LeaderEpoch}
+		asking.Go(func() { doubts[i] = q.isPartitionRead(ctx, l, positions[p]) })
+	}
+	asking.Wait()
+	return cmp.Or(doubts...)
+}
+
+// isPartitionRead tells whether a leader has no record at or after a position.
+func (q *consuming) isPartitionRead(ctx context.Context, l leader, position int64) error {
+	end, err := l.offset(ctx, latest)
+	if err == nil && position < end {
+		var start int64
+		start, err = l.offset(ctx, earliest)
+		if err == nil && position == latest && start < end {
+			return fmt.Errorf("records may have been missed: it was not known where to begin in partition %d of "+
+				"topic %s; %s", l.partition, q.topic, seeStatus)
 		}
-		if !answers[p.Leader] {
-			return fmt.Errorf("there may be more records: partition %d of topic %s has no leader that answers",
-				p.Partition, q.topic)
-		}
-		// The client may still wait for a leader of before, which is frozen.
-		if known, _, _ := client.PartitionLeader(q.topic, p.Partition); known != p.Leader && known != -1 {
-			return fmt.Errorf("there may be more records: partition %d of topic %s has just got another leader",
-				p.Partition, q.topic)
-		}
+		position = max(position, start) // what is deleted can't be read
+	}
+	if err == nil {
+		position, err = l.nextRecord(ctx, position, end)
+	}
+	switch {
+	case errors.Is(err, kerr.KafkaStorageError), errors.Is(err, kerr.CorruptMessage):
+		return q.errUnread(l.partition)
+	case err != nil:
+		return q.errNoAnswer(l.partition, err)
+	case position < end:
+		return fmt.Errorf("there are more records: partition %d of topic %s has some from offset %d on, and they "+
+			"do not come; %s", l.partition, q.topic, position, seeStatus)
 	}
 	return nil
+}
+
+func (q *consuming) errNoAnswer(partition int32, why error) error {
+	if errors.Is(why, context.DeadlineExceeded) {
+		why = errors.New("no answer in time")
+	}
+	return refusal(fmt.Sprintf("there may be more records: partition %d of topic %s has no leader that answers",
+		partition, q.topic), why, "")
+}
+
+// A leader is asked about one partition, and nobody else is: the client would ask any broker who leads, and that one
+// may be frozen. With the epoch a broker that leads no more refuses.
+type leader struct {
+	broker           kmsg.Requestor
+	topic            string
+	id               [16]byte
+	partition, epoch int32
+}
+
+// offset returns the partition's earliest or latest offset.
+func (l leader) offset(ctx context.Context, which int64) (int64, error) {
+	p := kmsg.NewListOffsetsRequestTopicPartition()
+	p.Partition, p.CurrentLeaderEpoch, p.Timestamp = l.partition, l.epoch, which
+	response, err := listOffsets(l.topic, p).RequestWith(ctx, l.broker)
+	if err != nil {
+		return 0, err
+	}
+	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+		return 0, errNotInAnswer
+	}
+	listed := response.Topics[0].Partitions[0]
+	return listed.Offset, kerr.ErrorForCode(listed.ErrorCode)
+}
+
+var errNotInAnswer = errors.New("the answer leaves it out")
+
+// nextRecord skips the offsets that have no record, up to end. Transaction markers and compaction leave such offsets,
+// and the client passes them without a word.
+func (l leader) nextRecord(ctx context.Context, offset, end int64) (int64, error) {
+	for offset < end {
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = l.partition, l.epoch, offset, 64<<10
+		request := kmsg.NewPtrFetchRequest()
+		request.Topics = []kmsg.FetchRequestTopic{
+			{Topic: l.topic, TopicID: l.id, Partitions: []kmsg.FetchRequestTopicPartition{p}},
+		}
+		response, err := request.RequestWith(ctx, l.broker)
+		if err != nil {
+			return 0, err
+		}
+		if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+			return 0, cmp.Or(kerr.ErrorForCode(response.ErrorCode), errNotInAnswer)
+		}
+		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset},
+			&response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+		if len(fetched.Records) > 0 || fetched.Err != nil || next <= offset {
+			return offset, fetched.Err
+		}
+		offset = next
+	}
+	return offset, nil
 }
 
 // describeNow asks all brokers about a topic, and returns the first answer. The client itself would answer from its

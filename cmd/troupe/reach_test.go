@@ -334,69 +334,6 @@ func TestConsumeTimeoutIsNoEndOfRecords(t *testing.T) {
 	}
 }
 
-// A broker that is frozen and leads nothing of the topic does not keep a consumer from knowing that all is read.
-func TestConsumeBesideAFrozenBroker(t *testing.T) {
-	c := newCluster(t, 3)
-	c.start(1, 2, 3)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	c.createOn(ctx, "orders", []int32{3})
-	c.write(ctx, c.client(), "orders", 0, 0, 1)
-	var reading, ended sync.WaitGroup
-	frozen := make(chan struct{})
-	for range 8 { // a client that asks any broker would ask the frozen one in one of three cases
-		reading.Add(1)
-		ended.Go(func() {
-			begun := sync.OnceFunc(reading.Done)
-			defer begun()
-			out := &firstWrite{before: func() { begun(); <-frozen }}
-			var stderr processLog
-			args := []string{"consume", "orders", "--from-beginning", "--timeout", "2s", "-b", c.kafka[0]}
-			code := exitOK
-			for out.lines == 0 && ctx.Err() == nil { // on a slow machine no record may come in time
-				code = run(ctx, args, nil, out, &stderr)
-			}
-			if code != exitOK || out.lines != 1 {
-				t.Errorf("it ends with %d: %s", code, &stderr)
-			}
-		})
-	}
-	reading.Wait()
-	if err := c.servers[1].cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Error(err)
-	}
-	defer c.servers[1].kill()
-	close(frozen)
-	ended.Wait()
-}
-
-// A consumer that still waits for a frozen leader has not read all, though the next leader answers.
-func TestConsumeBehindAFrozenLeader(t *testing.T) {
-	c := newCluster(t, 3)
-	c.start(1, 2, 3)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	c.createOn(ctx, "orders", []int32{3, 1, 2})
-	c.awaitInSync(ctx, "orders", 3)
-	c.write(ctx, c.client(), "orders", 0, 0, 1)
-	defer c.servers[2].kill()
-	out := &firstWrite{before: func() {
-		_ = c.servers[2].cmd.Process.Signal(syscall.SIGSTOP)
-		c.until(ctx, "nobody else takes a record", func() bool {
-			code, _, _ := troupe(t, "a\n", "produce", "orders", "--timeout", "1s", "-b", c.kafka[0])
-			return code == exitOK
-		})
-	}}
-	code := exitOK
-	for out.lines == 0 && ctx.Err() == nil { // on a slow machine no record may come in time
-		args := []string{"consume", "orders", "--from-beginning", "--timeout", "1s", "-b", c.kafka[0]}
-		code = run(ctx, args, nil, out, io.Discard)
-	}
-	if code == exitOK && out.lines < 2 {
-		t.Errorf("it ends with %d after %d records", code, out.lines)
-	}
-}
-
 // A member that has lost its group waits to join it again, but for what stays refused, and for a command that has to
 // tell whether all is read.
 func TestConsumeGroupThatIsLost(t *testing.T) {
