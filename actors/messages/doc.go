@@ -5,19 +5,19 @@
 // wants an answer carries a ReplyTo, and its comment names the type of the answer's Value.
 //
 // One envelope carries every question to a partition (Question), as one does to a coordinator's machine (Coordinate).
-// Links look at the envelope alone. A replica looks at the body only for questions that append, wait or survey
-// (replica.ask, replica.refuse). ReadCold and ReadEntries are no questions to a partition: the store answers them.
+// Links look at the envelope alone. A replica looks at the body only of a fetch, which may wait, and of a survey, which
+// it answers before it is loaded. ReadCold and ReadEntries are no questions to a partition: the store answers them.
 // Neither is RecoverReplica, which replaces the partition.
 //
-// So a new question touches these files, here with those of OffsetForLeaderEpoch:
+// So a new question touches four files, whether it reads or appends. Here they are for OffsetForLeaderEpoch:
 //
-//	partition/offsets.go           the question, its answer, and how one leads to the other
-//	actors/wire/questions.go       how both stand on the wire: a row among questions, one among answers
-//	partition/metadata/levels.go   a new feature level: a node of an earlier version would not answer
-//	actors/replica/serve.go        only where it appends: its case in replica.ask
+//	partition/offsets.go                    the question, its answer, and how one leads to the other
+//	actors/wire/questions.go                how both stand on the wire: a row among questions, one among answers
+//	actors/api/offset_for_leader_epoch.go   who asks it
+//	partition/metadata/levels.go            a new feature level; this question is older than the levels
 //
-// It is asked only once Image.Level has reached that level. A new request of Kafka's protocol that asks it is one file
-// and one row of its own (actors/api).
+// A node of an earlier version would not answer, so the asker waits until Image.Level has reached that level. Where the
+// asker is a new request of Kafka's protocol, that request needs its row in the table of actors/api as well.
 //
 // It imports partition and what lies below it. actors/wire says how messages stand on the wire.
 package messages

@@ -27,6 +27,7 @@ func (r *replica) turn() {
 			r.o.Pace.append(r.o.System.Now(), w.Entries)
 		}
 	}
+	r.quiet = r.quiet && !(r.leads && len(e.Writes) > 0)
 	r.sendRaft(&e)
 	for _, s := range e.Snapshots {
 		r.sendSnapshot(s)

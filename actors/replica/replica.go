@@ -73,7 +73,7 @@ type replica struct {
 	p          *partition.Partition // nil until it is loaded
 	tickets    tickets
 	peers      peers
-	quiet      bool // nothing was asked since the last retain
+	quiet      bool // since the last retain nothing was fetched, or written as the leader
 	leads      bool // as the directory was told
 	led        *messages.Led
 	leader     uint64 // the raft id of whoever leads, 0 where that is not known

@@ -57,17 +57,13 @@ func (r *replica) serve(message any) {
 	}
 }
 
-// ask hands a question to the partition. Those that append or read keep it from being idle.
+// ask hands a question to the partition.
 func (r *replica) ask(m *messages.Question) {
 	wait := false
-	switch q := m.Body.(type) {
-	case *partition.Fetch:
-		r.quiet, wait = false, q.Wait
-	case *partition.Produce, *partition.AppendRows:
-		r.quiet = false
-		if r.o.Partition.Config.LogAppendTime {
-			r.p.SetSkew(r.o.System.Clocks().Skew())
-		}
+	if fetch, ok := m.Body.(*partition.Fetch); ok {
+		r.quiet, wait = false, fetch.Wait
+	} else if r.o.Partition.Config.LogAppendTime {
+		r.p.SetSkew(r.o.System.Clocks().Skew())
 	}
 	var who partition.Ticket
 	if m.Reply.PID != nil {
