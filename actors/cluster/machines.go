@@ -10,7 +10,8 @@ import (
 	"troupe/partition/metadata"
 )
 
-// Machines is the table of the kinds of machines that clients use: one more is one more row. The controller is none
+// Machines is the table of the kinds of machines that clients use: one more is one more row here. What other nodes ask
+// it has rows in actors/wire (see actors/coordinator). The controller is none
 // of them, because its log is there before any topic.
 func Machines(s *config.Settings) []coordinator.Kind {
 	groups := group.Options{

@@ -35,7 +35,8 @@
 //   - a package with the machine, named among the deterministic ones in .ci/layers;
 //   - a Kind in the table of the node (actors/cluster, Machines);
 //   - rows for what other nodes ask it (actors/wire, values). A body that is a kmsg request needs a row in versions
-//     (actors/wire/kmsg.go).
+//     (actors/wire/kmsg.go). A node of an earlier version would not answer, so these rows come with a new feature level
+//     (partition/metadata/levels.go).
 //
 // partition/machinetest is such a package, and TestMachineOfOneRow in supervisor/sim adds its Kind. A handler of
 // actors/api asks any kind with Request.askMachine.

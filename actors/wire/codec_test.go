@@ -138,7 +138,15 @@ func TestEveryBodyHasAKind(t *testing.T) {
 		known[reflect.TypeOf(key.Request()).String()] = true
 	}
 	n := 0
-	for _, pkg := range []string{"group", "controller"} {
+	packages, err := filepath.Glob("../../partition/*/doc.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, doc := range packages {
+		pkg := filepath.Base(filepath.Dir(doc))
+		if pkg == "machinetest" { // an example, which no node runs
+			continue
+		}
 		for _, f := range parsed(t, "../../partition/"+pkg) {
 			for _, d := range f.Decls {
 				handle, ok := d.(*ast.FuncDecl)
