@@ -172,7 +172,7 @@ func (p *Partition) Ready(now time.Time) Effects {
 		}
 	}
 	p.replicated()
-	p.rest()
+	p.maybeSleep()
 	if p.observing {
 		p.observing = false
 		p.observe(now)

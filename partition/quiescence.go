@@ -35,9 +35,8 @@ type quiescence struct {
 	// unused says that the leader has nothing but the partition's first entry. It sleeps as soon as the others have
 	// that: thousands of new partitions would keep a node busy with their ticks. begin sets it, and Wake clears it.
 	unused bool
-	// offered is what the leader has said in this turn, unless Wake was called since. Ready looks at it after it has
-	// applied what came before.
-	offered *Rest
+	// leaderRest is the leader's Rest of this turn. Rest sets it, Wake clears it, and Ready acts on it after applying.
+	leaderRest *Rest
 }
 
 // IsAsleep tells whether the replica needs no ticks.
@@ -49,7 +48,7 @@ func (p *Partition) Wake() {
 		f.answered = false
 	}
 	p.woken = p.woken || p.asleep
-	p.asleep, p.calm, p.unused, p.offered = false, 0, false, nil
+	p.asleep, p.calm, p.unused, p.leaderRest = false, 0, false, nil
 }
 
 // AwaitFirst has a replica of a new partition sleep until it is asked for its vote by the first one, which does so as
@@ -111,16 +110,17 @@ func (p *Partition) mayRest(isDue bool) bool {
 	return rests
 }
 
-// Rest has a follower sleep whose leader does, where it knows as much after the next Ready.
-func (p *Partition) Rest(m Rest) { p.offered = &m }
+// Rest notes that the leader sleeps. The next Ready puts this follower to sleep if it has applied the leader's whole
+// log.
+func (p *Partition) Rest(m Rest) { p.leaderRest = &m }
 
-// rest has a replica sleep that needs no tick for that.
-func (p *Partition) rest() {
-	if m := p.offered; m != nil && p.live[m.Leader] && p.replica.Leader() == m.Leader && !p.replica.IsLeader() &&
+// maybeSleep puts to sleep a follower whose leader sleeps, or the leader of an unused partition.
+func (p *Partition) maybeSleep() {
+	if m := p.leaderRest; m != nil && p.live[m.Leader] && p.replica.Leader() == m.Leader && !p.replica.IsLeader() &&
 		p.replica.Term() == m.Term && p.replica.Last() == m.Last && p.state.applied == m.Last && p.installing == 0 {
 		p.asleep = true
 	}
-	p.offered = nil
+	p.leaderRest = nil
 	if p.unused && p.mayRest(true) {
 		p.beginRest()
 	}
@@ -171,8 +171,8 @@ func (p *Partition) sendWakeUp(to uint64) {
 // isWakeUp tells whether a message is one of sendWakeUp. Raft has none that says no to a heartbeat, and never sees it.
 func isWakeUp(m *pb.Message) bool { return m.GetType() == pb.MsgHeartbeatResp && m.GetReject() }
 
-// takeWakeUp wakes the leader. A follower that is woken would miss its leader, which sleeps. To the first replica of a
-// new partition a wake-up is a pre-vote, which binds nobody.
+// takeWakeUp wakes the leader. A follower that is woken would miss its leader, which sleeps. The first replica of a new
+// partition counts a wake-up as a granted pre-vote for term 1. That is safe: a pre-vote binds nobody.
 func (p *Partition) takeWakeUp(m *pb.Message) {
 	switch {
 	case p.replica.IsLeader():

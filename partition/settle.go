@@ -21,8 +21,9 @@ type settling struct {
 // nowhere is where a log start is moved to by an entry that changes nothing.
 const nowhere = -1
 
-// beginSettling is for a leader that begins. The founding configuration has none before it. The only voter has voted
-// for itself, and with that what it knew to be committed went to its disk; what it has heard since may not be there.
+// beginSettling is for a leader that begins. A founding configuration is settled: there is no earlier one. The only
+// voter has voted for itself, and with that what it knew to be committed went to its disk; what it has heard since may
+// not be there.
 func (p *Partition) beginSettling() {
 	c := &p.state.configuration
 	isAlone := len(c.Voters) == 1 && !c.Joint() && p.reconfigured < p.replica.Term()

@@ -26,15 +26,12 @@ const (
 // over and over, and nodes are so busy with it that they take each other for dead. All nodes begin with the lowest
 // numbers of those that may find a leader, so that the replicas of a partition begin together.
 //
-// The bound is worth its code. Three nodes on two cores lead 5,000 new partitions after 2.4 to 2.7 s with it, and after
-// 3.7 to 5.6 s without. Campaigns that are staggered by a millisecond each take 5.9 s, and don't slow down with the
-// machine: on one core they were not done after 30 s.
-//
-// About half of that time goes to making the 15,000 replicas: as many partitions of one replica, which send nothing,
-// take 1.4 s. The rest is the elections, with about 22 messages and 6 writes for each partition.
+// The bound is worth its code: without it 5,000 new partitions take 1.5 to 2 times as long to be led. Campaigns that
+// are staggered by a fixed time don't slow down with the machine: on one core they were not done after 30 s.
+// benchmarks/results/load-notes.md says what the time is spent on (many-3).
 type beginners struct {
-	since   map[kafka.PartitionNumber]time.Time
-	looking bool // a timer runs, for those who have had their time
+	since     map[kafka.PartitionNumber]time.Time
+	timerRuns bool // until the oldest of them has had its time
 }
 
 // A dueReplica is one that should run, and does not.
@@ -44,8 +41,8 @@ type dueReplica struct {
 	config partition.Config
 }
 
-// room forgets those who have found a leader, or had their time, and tells how many others may begin. They do so in
-// waves of a quarter of the bound at least, and share their syncs.
+// room forgets the replicas that have a leader or have waited for beginnerPatience, and returns how many others may
+// begin. That is 0 below a quarter of the bound, so that a wave shares its syncs.
 func (b *beginners) room(view *topology.View, now time.Time) int {
 	maps.DeleteFunc(b.since, func(number kafka.PartitionNumber, since time.Time) bool {
 		_, isLed := view.LeaderOf(number)
@@ -80,12 +77,12 @@ func (p *partitions) letBegin(ctx actor.Context) {
 			return true
 		})
 	}
-	if len(p.waiting) > 0 && !b.looking {
-		b.looking = true
+	if len(p.waiting) > 0 && !b.timerRuns {
+		b.timerRuns = true
 		oldest := slices.MinFunc(slices.Collect(maps.Values(b.since)), time.Time.Compare)
 		p.after(max(oldest.Add(beginnerPatience).Sub(now), beginnerPatience/10), func() {
-			b.looking = false
-			p.reconcile(ctx)
+			b.timerRuns = false
+			p.reconcile(ctx) // the view may be one by which nothing may begin
 		})
 	}
 }

@@ -39,7 +39,7 @@ type waiter struct {
 	timer actors.Timer // nil: it waits for as long as it takes
 }
 
-// viewChanged tells those who go by the view that there is a new one.
+// viewChanged tells membership, partitions and balance that there is a new view.
 type viewChanged struct{}
 
 // Receive handles a backlog: whatever it holds becomes one new view.
@@ -182,7 +182,7 @@ func (d *directory) other(message any) {
 	}
 }
 
-// overdue answers who has waited for long enough.
+// overdue answers a waiter whose time is over with REQUEST_TIMED_OUT, unless its condition holds.
 func (d *directory) overdue(w *waiter) {
 	if i := slices.Index(d.waiting, w); i >= 0 && !w.Holds(d.router.View()) {
 		d.waiting = slices.Delete(d.waiting, i, i+1)
@@ -190,7 +190,7 @@ func (d *directory) overdue(w *waiter) {
 	}
 }
 
-// release answers those whose condition holds by now.
+// release answers the waiters whose condition holds by now.
 func (d *directory) release() {
 	view := d.router.View()
 	d.came = false

@@ -1,10 +1,10 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
+	"troupe/actors/messages"
 	"troupe/actors/topology"
 	"troupe/partition/kafka"
 )
@@ -27,8 +27,9 @@ func (p *partitions) loseMemory(reason error) {
 	})
 }
 
-var errCountedOn = errors.New("its data folder is an older copy, such as a restored backup or the disk of a reverted " +
-	"machine: the leader of a partition counts on a replica here, of which the folder has only an earlier one")
+var errCountedOn = fmt.Errorf(
+	"%w: the leader of a partition counts on a replica here, of which the folder has only an earlier one",
+	messages.ErrOlderCopy)
 
 // isCountedOn tells whether the replica that the metadata has on a node votes, as its leader says. A replica gets its
 // vote when it has the records, and begins when the earlier one of its node is gone. So a folder that still has the

@@ -123,9 +123,9 @@ func (p *partitions) Receive(ctx actor.Context) {
 		p.ending = true
 	case *actor.Restarting:
 		p.ending = true
-		p.wait(nil)
+		p.setWaiting(nil)
 	case *actor.Stopped:
-		p.wait(nil)
+		p.setWaiting(nil)
 	case *dropOrphans:
 		p.list(func(stored []kafka.PartitionNumber) {
 			p.orphans = stored
@@ -278,7 +278,7 @@ func (p *partitions) reconcile(ctx actor.Context) {
 		}
 	}
 	p.tellCoordinators(ctx)
-	p.wait(due)
+	p.setWaiting(due)
 	p.letBegin(ctx)
 	p.stopOthers(ctx, wanted)
 }

@@ -12,8 +12,7 @@ import (
 	"troupe/actors/messages"
 )
 
-// questions asks actors for those who are none, such as the admin listener. They wait for the answers; the actors do
-// not.
+// questions lets code outside of actors, such as the admin listener, ask an actor and wait for the answer.
 type questions struct {
 	system *actors.System
 	asked  atomic.Uint64

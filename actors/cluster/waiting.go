@@ -48,8 +48,8 @@ func (s *substitute) Receive(ctx actor.Context) {
 	}
 }
 
-// wait takes over which replicas have to wait.
-func (p *partitions) wait(waiting []dueReplica) {
+// setWaiting takes over which replicas have to wait.
+func (p *partitions) setWaiting(waiting []dueReplica) {
 	for _, d := range waiting {
 		if !isAmong(p.waiting, d.number) {
 			p.system.Alias(messages.ReplicaName(d.number), p.substitute)

@@ -148,15 +148,15 @@ func TestNamesOfReplicasThatWait(t *testing.T) {
 		_, ok := system.Actors().ProcessRegistry.GetLocal(messages.ReplicaName(number))
 		return ok
 	}
-	p.wait([]dueReplica{{number: 5}, {number: 6}})
+	p.setWaiting([]dueReplica{{number: 5}, {number: 6}})
 	if !known(5) || !known(6) {
 		t.Error("nobody answers for replicas that wait")
 	}
-	p.wait([]dueReplica{{number: 6}})
+	p.setWaiting([]dueReplica{{number: 6}})
 	if known(5) || !known(6) {
 		t.Error("5 does not wait any more, and 6 does")
 	}
-	p.wait(nil)
+	p.setWaiting(nil)
 	if known(6) {
 		t.Error("somebody answers for a replica that is not there")
 	}

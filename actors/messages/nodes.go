@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"sync/atomic"
@@ -150,6 +151,10 @@ type GivenUp struct {
 // Forgotten tells the parent of a replica that the node has to begin anew, since the replica lacks what it has
 // acknowledged: the node's disk is an older copy, or its log of the metadata is damaged. Err tells the operator which.
 type Forgotten struct{ Err error }
+
+// ErrOlderCopy is the most common reason for Forgotten.
+var ErrOlderCopy = errors.New(
+	"its data folder is an older copy, such as a restored backup or the disk of a reverted machine")
 
 // AddressOf is a node's address in PIDs.
 func AddressOf(node kafka.BrokerID) string { return strconv.Itoa(int(node)) }

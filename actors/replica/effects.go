@@ -64,8 +64,8 @@ func (r *replica) turn() {
 	}
 	r.keepTicking()
 	if e.Forgotten != nil && r.parent != nil {
-		const words = "its data folder is an older copy, such as a restored backup or the disk of a reverted machine"
-		r.send(r.parent, &messages.Forgotten{Err: fmt.Errorf("%s: %s: %w", words, r.o.Partition.Name, e.Forgotten)})
+		reason := fmt.Errorf("%w: %s: %w", messages.ErrOlderCopy, r.o.Partition.Name, e.Forgotten)
+		r.send(r.parent, &messages.Forgotten{Err: reason})
 	}
 	if e.Stopped != nil {
 		panic(fmt.Errorf("the partition can't go on: %w", e.Stopped))

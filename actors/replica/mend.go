@@ -178,7 +178,7 @@ func (r *replica) awaitRenewal() {
 	case consensus.Term(l.Epoch) < r.o.Members.Since: // that one was given up: this one may be about to go on alone
 	case r.isMetadata(): // its raft id is that of the folder
 		r.send(r.parent, &messages.Forgotten{Err: errMetadataDamaged})
-	case !view.IsLedWithout(r.o.Partition.Number, r.o.Broker): // without its vote no successor could be given one
+	case !view.IsLedWithout(r.o.Partition.Number, r.o.Broker): // the others can't give its successor the vote
 	case c.Coordinator != nil && view.Image.Level() >= metadata.MendingLevel:
 		// A replica that was mended from now on would take part under a raft id that is about to go.
 		r.mending, r.isRenewing = nil, true

@@ -234,9 +234,9 @@ func (v *View) LeaderOf(number kafka.PartitionNumber) (l messages.Leader, ok boo
 	return v.leaders.of(number)
 }
 
-// IsLedWithout tells whether a partition's leader can do without the vote of the view's own node: the voters that are
-// in sync on other live nodes are a majority. That there is a leader does not prove it, since a leader that has lost
-// its majority leads on for a while.
+// IsLedWithout tells whether a partition's leader can do without the vote of the view's own node: its configuration is
+// settled, and the voters that are in sync on other live nodes are a majority. That there is a leader does not prove
+// it, since a leader that has lost its majority leads on for a while.
 func (v *View) IsLedWithout(number kafka.PartitionNumber, own kafka.BrokerID) bool {
 	l, _ := v.LeaderOf(number)
 	isOut := func(id kafka.BrokerID) bool { return id == own || !v.IsLive(id) }
