@@ -85,7 +85,7 @@ func (p *Partition) ForgetLeader() {
 
 // Unreachable says that messages to another replica may have been lost.
 func (p *Partition) Unreachable(raftID uint64) {
-	if p.serving {
+	if p.replica.IsLeader() {
 		p.Wake()
 	}
 	p.replica.Unreachable(raftID)

@@ -60,7 +60,7 @@ func (p *Partition) SetLive(raftIDs []uint64) {
 			f.heard, f.behind, f.target, f.targetSet = false, true, 0, time.Time{}
 		}
 	}
-	if p.serving && !maps.Equal(live, p.live) {
+	if p.replica.IsLeader() && !maps.Equal(live, p.live) {
 		p.Wake()
 	}
 	p.live, p.observing = live, true

@@ -283,7 +283,6 @@ func (p *Partition) begin(now time.Time) {
 		p.active[id] = now
 	}
 	p.beginSettling()
-	p.unused = p.replica.Last() == 1 && len(p.state.configuration.Voters) > 1
 }
 
 // trim lets go of entries that neither raft nor a reader needs in memory.

@@ -33,7 +33,8 @@ type quiescence struct {
 	woken  bool // since the last Ready
 	calm   int  // ticks for which a leader might have slept
 	// unused says that the leader has nothing but the partition's first entry. It sleeps as soon as the others have
-	// that: thousands of new partitions would keep a node busy with their ticks. begin sets it, and Wake clears it.
+	// that: thousands of new partitions would keep a node busy with their ticks. Its election sets it, and Wake clears
+	// it.
 	unused bool
 	// leaderRest is the leader's Rest of this turn. Rest sets it, Wake clears it, and Ready acts on it after applying.
 	leaderRest *Rest
@@ -121,6 +122,9 @@ func (p *Partition) maybeSleep() {
 		p.asleep = true
 	}
 	p.leaderRest = nil
+	if p.replica.IsLeader() && p.told.Leader != p.o.RaftID { // it is elected in this turn
+		p.unused = p.replica.Last() == 1 && len(p.state.configuration.Voters) > 1
+	}
 	if p.unused && p.mayRest(true) {
 		p.beginRest()
 	}

@@ -149,3 +149,20 @@ func TestWokenLeaderOfNewPartitionNeedsTicks(t *testing.T) {
 		t.Error("it sleeps")
 	}
 }
+
+// The same holds where it is told of lost messages after its election, and before it serves.
+func TestLeaderIsWokenBeforeItServes(t *testing.T) {
+	c := newCluster(t, 3, 3)
+	first := c.node(1)
+	first.p.Campaign()
+	for !first.p.replica.IsLeader() {
+		c.deliver()
+		for _, id := range []uint64{2, 3, 1} {
+			c.node(id).sync()
+		}
+	}
+	first.p.Unreachable(2)
+	if c.settle(); !first.p.serving || first.p.IsAsleep() {
+		t.Errorf("it serves: %t; it sleeps: %t", first.p.serving, first.p.IsAsleep())
+	}
+}
