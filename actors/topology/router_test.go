@@ -127,3 +127,25 @@ func TestViewCountsWhatOthersCouldLead(t *testing.T) {
 		t.Errorf("it leads %d partitions, and %d of them have other voters", all, others)
 	}
 }
+
+func TestIsLedWithout(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		voters  []uint64
+		inSync  []kafka.BrokerID
+		settled bool
+		want    bool
+	}{
+		{"two others of three", []uint64{1, 2, 3}, []kafka.BrokerID{2, 3}, true, true},
+		{"the configuration is not settled", []uint64{1, 2, 3}, []kafka.BrokerID{2, 3}, false, false},
+		{"one other is behind", []uint64{1, 2, 3}, []kafka.BrokerID{1, 2}, true, false},
+		{"one other of two", []uint64{1, 2}, []kafka.BrokerID{2}, true, false},
+	} {
+		l := messages.Leader{Broker: 2, Replica: &actor.PID{}, Voters: c.voters, InSync: c.inSync, Settled: c.settled}
+		v := topology.NewView(metadata.NewImage()).WithRemoteLeaders(time.Time{},
+			&messages.Leaders{Node: 2, Led: []messages.Led{{Number: 5, Leader: l}}})
+		if got := v.IsLedWithout(5, 1); got != c.want {
+			t.Errorf("%s: %t", c.name, got)
+		}
+	}
+}

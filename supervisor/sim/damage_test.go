@@ -213,3 +213,21 @@ func TestMendingWaitsForAnOlderNode(t *testing.T) {
 		}
 	})
 }
+
+// Whether the others are a majority is for their leader to say: the incomplete replica need not reach them all.
+func TestRenewalBehindOneCut(t *testing.T) {
+	s := newCalm(t, 1, simShape{nodes: 4, stepsMax: 3_000_000})
+	x := s.damageOrders(1, 2, 3)
+	s.until("the others miss it", func() bool { return len(x.leader().InSync) == 2 })
+	s.nodes[0].store.Damage(x.number, x.whole[0].Index)
+	s.net.cutOff(s.nodes[1], x.node, time.Hour)
+	s.net.cutOff(x.node, s.nodes[1], time.Hour)
+	x.node.boot()
+	began := s.st.Now()
+	s.until("it is renewed, or it is late", func() bool {
+		return x.hearsOfRenewal(s.nodes[0]) || s.st.Now().Sub(began) > 3*time.Minute
+	})
+	if !x.hearsOfRenewal(s.nodes[0]) {
+		t.Error("it is not renewed")
+	}
+}
