@@ -61,13 +61,14 @@ func (p *partitions) letBegin(ctx actor.Context) {
 		return
 	}
 	b, now := &p.beginners, p.system.Now()
-	room := b.room(p.router.View(), now)
+	view := p.router.View() // one for both passes, so that each replica belongs to one of them
+	room := b.room(view, now)
 	for _, mayBeLed := range []bool{true, false} {
 		if room == 0 {
 			break
 		}
 		p.waiting = slices.DeleteFunc(p.waiting, func(d dueReplica) bool {
-			if room == 0 || p.mayBeLed(d.members) != mayBeLed {
+			if room == 0 || p.mayBeLed(view, d.members) != mayBeLed {
 				return false
 			}
 			room--
@@ -88,8 +89,8 @@ func (p *partitions) letBegin(ctx actor.Context) {
 }
 
 // mayBeLed tells whether most nodes of a partition's replicas are there.
-func (p *partitions) mayBeLed(m *messages.Members) bool {
-	there, view := 0, p.router.View()
+func (p *partitions) mayBeLed(view *topology.View, m *messages.Members) bool {
+	there := 0
 	for _, node := range m.Nodes {
 		if node == p.nodeID || view.IsLive(node) {
 			there++

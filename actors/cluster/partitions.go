@@ -106,7 +106,7 @@ func (p *partitions) Receive(ctx actor.Context) {
 	case *viewChanged:
 		p.notifyReplicas(ctx)
 		p.quorum(ctx)
-		if v := p.router.View(); v.Image != p.followed || p.departing {
+		if v := p.router.View(); v.Image != p.followed || v.Damaged || p.departing {
 			p.reconcile(ctx)
 		} else {
 			p.letBegin(ctx)

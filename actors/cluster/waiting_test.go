@@ -162,7 +162,7 @@ func TestNamesOfReplicasThatWait(t *testing.T) {
 	}
 }
 
-// Partitions that can't be led now don't keep others waiting.
+// Partitions that can't be led now don't keep others waiting. They begin as soon as enough of the others are led.
 func TestOrderOfBeginners(t *testing.T) {
 	const all = beginnersMax + 2
 	rows := make([]string, all)
@@ -175,9 +175,20 @@ func TestOrderOfBeginners(t *testing.T) {
 	}
 	view := *viewOf(t, strings.Join(rows, ",")).WithNodeUp(2)
 	view.Complete = true
-	st, p, _ := startPartitionsOn(t, logstoretest.NewMemory(func(sync func()) { sync() }), &view)
+	st, p, parent := startPartitionsOn(t, logstoretest.NewMemory(func(sync func()) { sync() }), &view)
 	st.Run(func() bool { return len(p.running) > 0 }, 1000)
 	if len(p.waiting) != 2 || p.waiting[0].number != 4 || p.waiting[1].number != 8 {
 		t.Errorf("these wait: %v", p.waiting)
+	}
+	st.Run(func() bool { return p.held != nil }, 100_000) // the parent looks once more when it has listed the store
+	news, began := &messages.Leaders{Node: 2}, st.Now()
+	for number := range p.running {
+		l := messages.Leader{Broker: 2, Replica: actors.At("2", "leader")}
+		news.Led = append(news.Led, messages.Led{Number: number, Leader: l})
+	}
+	p.router.Set(view.WithRemoteLeaders(began, news))
+	p.system.Root().Send(parent, &viewChanged{})
+	if st.Run(func() bool { return len(p.waiting) == 0 }, 1_000_000); st.Now().Sub(began) > beginnerPatience/2 {
+		t.Errorf("they begin after %v", st.Now().Sub(began))
 	}
 }
