@@ -21,7 +21,7 @@ type simChecks struct {
 	simStates
 	simVotes
 	// committed are the entries that any disk has ever shown as committed. Once committed they never change.
-	committed map[kafka.PartitionNumber]map[consensus.Index]consensus.Entry
+	committed map[kafka.PartitionNumber]map[consensus.Index]simEntry
 	// forked says that two nodes have gone on with the metadata, each on an operator's word and without the other.
 	forked bool
 	// uptos are how much of the metadata log the node of each store knew when it wrote what is on its disk.
@@ -36,11 +36,18 @@ type simTerm struct {
 	recovered int64
 }
 
+// A simEntry is a committed entry. Two recoveries of the metadata that know nothing of each other may draw the same
+// terms. Nodes tell them apart by their times, and so do the checks.
+type simEntry struct {
+	consensus.Entry
+	recovered int64
+}
+
 func newSimChecks(s *simulation) simChecks {
 	return simChecks{
 		s: s, leaders: map[simTerm]string{}, numbers: map[kafka.PartitionNumber]kafka.TopicID{},
 		simAcks: newSimAcks(), simStates: newSimStates(s), simVotes: simVotes{},
-		committed: map[kafka.PartitionNumber]map[consensus.Index]consensus.Entry{},
+		committed: map[kafka.PartitionNumber]map[consensus.Index]simEntry{},
 		uptos:     map[string]kafka.Offset{},
 	}
 }
@@ -157,7 +164,7 @@ func (c *simChecks) disk(n *simNode) {
 		}
 		all := c.committed[number]
 		if all == nil {
-			all = map[consensus.Index]consensus.Entry{}
+			all = map[consensus.Index]simEntry{}
 			c.committed[number] = all
 		}
 		last := min(stored.Hard.Commit, stored.Last)
@@ -167,7 +174,11 @@ func (c *simChecks) disk(n *simNode) {
 		}
 		for _, e := range entries {
 			was, known := all[e.Index]
-			if c.s.operator != nil && was.Term != e.Term { // one of them was given up
+			now := simEntry{Entry: e}
+			if number == kafka.MetadataPartition && e.Term >= consensus.RecoveredTerms {
+				now.recovered = n.tree.Router.View().Image.RecoveredMicros()
+			}
+			if c.s.operator != nil && (was.Term != e.Term || was.recovered != now.recovered) { // one was given up
 				known = false
 			}
 			if known && (was.Term != e.Term || was.Kind != e.Kind || !bytes.Equal(was.Data, e.Data)) {
@@ -175,7 +186,7 @@ func (c *simChecks) disk(n *simNode) {
 					"in term %d with %d bytes",
 					e.Index, number, was.Term, len(was.Data), n.id, e.Term, len(e.Data))
 			}
-			all[e.Index] = e
+			all[e.Index] = now
 		}
 	}
 }
