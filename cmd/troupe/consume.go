@@ -6,11 +6,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"math"
+	"os"
+	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 	"unicode/utf8"
 
@@ -27,18 +31,14 @@ type consuming struct {
 	partitions                           []int32
 	count                                int
 	timeout                              time.Duration
-	id                                   kadm.TopicID    // tells the topic from a later one of its name
-	there                                []int32         // the partitions to begin with, but for a group
-	assigned                             context.Context // is done once the group has first said what to read
-	positions                            positions
-}
 
-// numbered is where to begin as a number; -1 where it is none.
-func (q *consuming) numbered() int64 {
-	if n, err := strconv.ParseInt(q.offset, 10, 64); err == nil {
-		return n
-	}
-	return -1
+	from      int64           // where to begin in a partition: a number, earliest or latest
+	began     time.Time       // latest is what has been published since
+	id        kadm.TopicID    // tells the topic from a later one of its name
+	atFirst   int             // how many partitions the topic had when the command began
+	assigned  context.Context // is done once the group has first said what to read
+	positions positions
+	added     additions
 }
 
 func newConsume(c *console) *cobra.Command {
@@ -51,8 +51,10 @@ func newConsume(c *console) *cobra.Command {
 Without --from-beginning it begins with what is published from now on; a group does so the first time, and later begins
 where it stopped.
 
-With --timeout it ends with 0 once all is read of its partitions; those of a group's member are the ones assigned to it
-at that moment. It ends with 1 where a leader does not answer, or has records that do not come.`,
+With --timeout it ends with 0 once it has read its partitions to their ends. A group's member counts only those that
+are assigned to it then. It ends with 1 where a leader does not answer, or has records that do not come.
+
+As by Kafka's default, records of transactions are printed whether or not they are committed.`,
 		Example: "  troupe consume orders --from-beginning\n  troupe consume orders --group billing -n 100 --json",
 	}
 	b := withBroker(c, cmd,
@@ -65,32 +67,44 @@ at that moment. It ends with 1 where a leader does not answer, or has records th
 	f.StringVar(&q.offset, "offset", "", "where to begin in each partition: a number, earliest or latest")
 	f.IntVarP(&q.count, "max-messages", "n", 0, "end after so many records; 0 for no end")
 	f.DurationVar(&q.timeout, "timeout", 0,
-		"end when nothing came for so long, such as 10s, once the group has begun; 0 for no end")
+		"end when all is read and nothing came for so long, such as 10s, once the group has begun; 0 for no end")
 	f.BoolVar(&q.keys, "print-key", false, "print the key and a tab before the value")
 	f.BoolVar(&q.headers, "print-headers", false, "print the headers as NAME=VALUE,… and a tab before the value")
 	f.BoolVar(&q.places, "print-offset", false, "print PARTITION:OFFSET and a tab before the value")
 	cmd.MarkFlagsMutuallyExclusive("from-beginning", "offset")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		q.topic = args[0]
-		o, err := q.options()
-		if err != nil {
+		q.topic, q.began = args[0], time.Now()
+		if err := q.check(); err != nil {
 			return err
 		}
 		ctx, stop := interruptible(cmd.Context())
 		defer stop()
-		starts, err := b.findStarts(ctx, &q)
+		// A write to a closed pipe then fails instead of ending the process, which has to leave its group.
+		pipe := make(chan os.Signal, 1)
+		signal.Notify(pipe, syscall.SIGPIPE)
+		defer signal.Stop(pipe)
+		o, err := b.whatToRead(ctx, &q)
 		if err != nil {
 			return err
 		}
-		o = append(o, starts...)
-		client, err := b.connect(ctx, append(o, kgo.FetchMaxWait(fetchWait), kgo.KeepRetryableFetchErrors())...)
+		client, err := b.connect(ctx, append(o,
+			kgo.FetchMaxWait(fetchWait), kgo.KeepRetryableFetchErrors(), kgo.MetadataMaxAge(additionsWithin))...)
 		if err != nil {
 			return err
 		}
 		defer leave(client)
-		return failed(b.consume(ctx, client, &q))
+		if err := b.consume(ctx, client, &q); !isOutputClosed(err) {
+			return failed(err)
+		}
+		return nil
 	}
 	return cmd
+}
+
+// isOutputClosed tells whether the reader of the output has had enough, as head does.
+func isOutputClosed(err error) bool {
+	write, ok := errors.AsType[*fs.PathError](err)
+	return ok && errors.Is(write, syscall.EPIPE)
 }
 
 // fetchWait is how long a broker may wait for records before it answers. It is well below what --timeout may be: a
@@ -102,104 +116,35 @@ const fetchWait = 100 * time.Millisecond
 func leave(client *kgo.Client) {
 	leaving, left := context.WithTimeout(context.Background(), patientFor)
 	go func() {
-		client.Close()
+		client.CloseAllowingRebalance()
 		left()
 	}()
 	<-leaving.Done()
 }
 
-// isThere tells whether what is asked for exists. A consumer by itself would wait for it without a word.
-func (q *consuming) isThere(ctx context.Context, a *kadm.Client) error {
-	t, err := lookUp(ctx, a, q.topic)
-	if err != nil {
-		return err
+// check refuses flags that don't fit, and finds out where to begin.
+func (q *consuming) check() error {
+	number, err := strconv.ParseInt(q.offset, 10, 64)
+	switch {
+	case q.fromBeginning, q.offset == "earliest":
+		q.from = earliest
+	case q.offset == "", q.offset == "latest":
+		q.from = latest
+	case err == nil && number >= 0:
+		q.from = number
+	default:
+		return fmt.Errorf("--offset %s: it must be a number, earliest or latest", q.offset)
 	}
-	q.id, q.there = t.ID, q.partitions
-	if len(q.partitions) == 0 {
-		q.there = t.Partitions.Numbers()
-	}
-	for _, p := range q.partitions {
-		if _, ok := t.Partitions[p]; !ok {
-			return fmt.Errorf("topic %s has no partition %d", q.topic, p)
-		}
-	}
-	at := q.numbered()
-	if at < 0 {
-		return nil
-	}
-	// What fails with partitions that are not to be read is no matter
-	starts, failedStarts := a.ListStartOffsets(ctx, q.topic)
-	ends, failedEnds := a.ListEndOffsets(ctx, q.topic)
-	for _, p := range q.there {
-		start, hasStart := starts.Lookup(q.topic, p)
-		end, hasEnd := ends.Lookup(q.topic, p)
-		if !hasStart || !hasEnd || start.Err != nil || end.Err != nil {
-			return refusal(fmt.Sprintf("partition %d of topic %s", p, q.topic),
-				cmp.Or(start.Err, end.Err, failedStarts, failedEnds), "")
-		}
-		if at < start.Offset || at > end.Offset {
-			return fmt.Errorf("--offset %d: partition %d of topic %s holds offsets from %d up to %d",
-				at, p, q.topic, start.Offset, end.Offset)
-		}
+	switch {
+	case q.count < 0:
+		return fmt.Errorf("--max-messages %d: it must be a number of records, or 0 for no end", q.count)
+	case q.timeout < 0:
+		return fmt.Errorf("--timeout %s: it must be a time, or 0 for no end", q.timeout)
+	case q.group != "" && (len(q.partitions) > 0 || q.offset != ""):
+		return errors.New("a group decides by itself what is read from where: --group goes without " +
+			"--partition and --offset")
 	}
 	return nil
-}
-
-// start is where to begin in a partition, unless a group has committed an offset.
-func (q *consuming) start() kgo.Offset {
-	switch {
-	case q.numbered() >= 0:
-		return kgo.NewOffset().At(q.numbered())
-	case q.fromBeginning, q.offset == "earliest":
-		return kgo.NewOffset().AtStart()
-	}
-	return kgo.NewOffset().AtEnd()
-}
-
-// options leave it to the client where to go on once an offset is deleted: it takes the oldest record that is left.
-func (q *consuming) options() ([]kgo.Opt, error) {
-	switch {
-	case q.numbered() < 0 && !slices.Contains([]string{"", "earliest", "latest"}, q.offset):
-		return nil, fmt.Errorf("--offset %s: it must be a number, earliest or latest", q.offset)
-	case q.count < 0:
-		return nil, fmt.Errorf("--max-messages %d: it must be a number of records, or 0 for no end", q.count)
-	case q.timeout < 0:
-		return nil, fmt.Errorf("--timeout %s: it must be a time, or 0 for no end", q.timeout)
-	case q.group != "" && (len(q.partitions) > 0 || q.offset != ""):
-		return nil, errors.New("a group decides by itself what is read from where: --group goes without " +
-			"--partition and --offset")
-	case q.group != "":
-		assigned, begin := context.WithCancel(context.Background())
-		q.assigned = assigned
-		var member *kgo.Client
-		return []kgo.Opt{
-			kgo.ConsumeTopics(q.topic), kgo.ConsumerGroup(q.group), kgo.ConsumeStartOffset(q.start()),
-			kgo.DisableAutoCommit(),
-			// Partitions that are lost with the group are kept: a member that was thrown out has not read all.
-			kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
-				q.positions.forget(gone[q.topic])
-			}),
-			kgo.OnPartitionsAssigned(func(_ context.Context, c *kgo.Client, added map[string][]int32) {
-				member = c
-				q.positions.begin(allAt(added[q.topic], kgo.NewOffset().AtEnd())) // not known until offsets are fetched
-				begin()
-			}),
-			kgo.AdjustFetchOffsetsFn(func(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (
-				map[string]map[int32]kgo.Offset, error,
-			) {
-				// The start is committed, as by Kafka's consumers (SubscriptionState.allConsumed): a group that gets
-				// nothing now would miss what comes before it is there again.
-				if fixed := q.fixStarts(ctx, member, offsets[q.topic]); len(fixed) > 0 {
-					member.CommitOffsetsSync(ctx, map[string]map[int32]kgo.EpochOffset{q.topic: fixed}, nil)
-				}
-				q.positions.begin(offsets[q.topic])
-				return offsets, nil
-			}),
-		}, nil
-	case q.numbered() >= 0:
-		return []kgo.Opt{kgo.ConsumeResetOffset(kgo.NoResetOffset())}, nil // an offset that is gone is not another one
-	}
-	return nil, nil
 }
 
 // joinWithin is how long a group may take to begin: members that have died are waited for.
@@ -220,6 +165,9 @@ func (q *consuming) poll(ctx context.Context, client *kgo.Client, records int, w
 	}
 	for unknown := 0; ; {
 		fetches = client.PollRecords(ctx, records)
+		if fetches.NumRecords() == 0 {
+			client.AllowRebalance()
+		}
 		if slices.ContainsFunc(fetches.Errors(), isOfUnknownTopic) {
 			unknown++
 		}
@@ -254,9 +202,11 @@ func isAskedAgain(e kgo.FetchError) bool {
 	return ok && refused.Retriable && refused != kerr.CorruptMessage
 }
 
+func (q *consuming) awaitsAssignment() bool { return q.group != "" && q.assigned.Err() == nil }
+
 // onceAssigned calls f when it is known what to read, unless stop is called before.
 func (q *consuming) onceAssigned(f func()) (stop func() bool) {
-	if q.group != "" && q.assigned.Err() == nil {
+	if q.awaitsAssignment() {
 		return context.AfterFunc(q.assigned, f)
 	}
 	f()
@@ -323,10 +273,9 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q *consuming) 
 		}
 		if fetches.NumRecords() > 0 {
 			unheard.Stop()
+			b.lookout.hush(false)
 			wait, giveUpAt = q.timeout, time.Time{}
-		}
-		if q.group != "" && fetches.NumRecords() > 0 {
-			if err := client.CommitUncommittedOffsets(context.WithoutCancel(ctx)); err != nil {
+			if err := q.commit(ctx, client); err != nil {
 				return fmt.Errorf("commit the group's offsets: %w", err)
 			}
 		}
@@ -335,14 +284,14 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q *consuming) 
 			return nil
 		case damage != nil:
 			return damage
-		case over && q.group != "" && q.assigned.Err() == nil:
+		case over && q.awaitsAssignment():
 			return fmt.Errorf("group %s has not said within %s what to read; see 'troupe group describe %s'",
 				q.group, joinWithin, q.group)
 		case over:
-			b.lookout.hush() // brokers are asked that nobody needs
+			b.lookout.hush(true) // brokers are asked that nobody needs
 			giveUpAt, wait = cmp.Or(giveUpAt, time.Now().Add(catchUpWithin)), askEndAgainAfter
 			isLast := time.Now().After(giveUpAt)
-			if err := q.isRead(ctx, client); err == nil || ctx.Err() != nil {
+			if err := q.checkAllRead(ctx, client); err == nil || ctx.Err() != nil {
 				return nil
 			} else if isLast || errors.Is(err, errDeleted) {
 				return err
@@ -351,6 +300,21 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q *consuming) 
 		}
 	}
 	return nil
+}
+
+// commit commits what a member has printed. Until then the member keeps its partitions: another one would print the
+// records again. A coordinator that does not answer is soon replaced, and the next one is asked.
+func (q *consuming) commit(ctx context.Context, client *kgo.Client) error {
+	if q.group == "" {
+		return nil
+	}
+	defer client.AllowRebalance()
+	for giveUpAt := time.Now().Add(joinWithin); ; time.Sleep(askAgainAfter) {
+		err := client.CommitUncommittedOffsets(context.WithoutCancel(ctx))
+		if err == nil || errors.As(err, new(*kerr.Error)) || ctx.Err() != nil || time.Now().After(giveUpAt) {
+			return err
+		}
+	}
 }
 
 // watchLeaders tells a person which partitions have had no leader for longer than a change of leaders takes, and when
@@ -379,7 +343,7 @@ func (q *consuming) watchLeaders(ctx context.Context, client *kgo.Client, l *loo
 // leaderless names the partitions to read of which the client knows that they have no leader.
 func (q *consuming) leaderless(client *kgo.Client) []string {
 	var names []string
-	for _, p := range slices.Sorted(maps.Keys(q.positions.now())) {
+	for _, p := range slices.Sorted(maps.Keys(q.positions.snapshot())) {
 		if _, _, err := client.PartitionLeader(q.topic, p); errors.Is(err, kerr.LeaderNotAvailable) {
 			names = append(names, fmt.Sprintf("%s-%d", q.topic, p))
 		}

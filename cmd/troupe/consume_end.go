@@ -22,16 +22,22 @@ const (
 	askEndAgainAfter = time.Second
 )
 
-// isRead compares the positions with what the leaders have now. The error names the first partition that is in doubt.
-func (q *consuming) isRead(ctx context.Context, client *kgo.Client) error {
+// checkAllRead compares the positions with what the leaders have now. The error names the first partition that is in
+// doubt.
+func (q *consuming) checkAllRead(ctx context.Context, client *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()
 	t, err := describeNow(ctx, client, q.topic)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || err == nil && t.TopicID != q.id {
 		return refusal("topic "+q.topic, errDeleted, "")
 	}
+	// Any other error leaves t without partitions, and is returned below.
 	q.takeUpNew(client, func(p int32) bool { return int(p) < len(t.Partitions) })
-	positions := q.positions.now()
+	if q.group != "" && q.added.areUnassigned(client, len(t.Partitions)) {
+		return fmt.Errorf("there may be more records: topic %s has new partitions, which group %s has not assigned",
+			q.topic, q.group)
+	}
+	positions := q.positions.snapshot()
 	doubts := make([]error, len(positions))
 	var asking sync.WaitGroup // all at once: a frozen leader must not use up the time of the others
 	for i, p := range slices.Sorted(maps.Keys(positions)) {
@@ -41,23 +47,28 @@ func (q *consuming) isRead(ctx context.Context, client *kgo.Client) error {
 		if j < 0 || t.Partitions[j].Leader < 0 {
 			return q.errNoAnswer(p, cmp.Or[error](err, kerr.LeaderNotAvailable))
 		}
-		l := leader{client.Broker(int(t.Partitions[j].Leader)), q.topic, q.id, p, t.Partitions[j].LeaderEpoch}
-		asking.Go(func() { doubts[i] = q.isPartitionRead(ctx, l, positions[p]) })
+		l := partitionLeader{client.Broker(int(t.Partitions[j].Leader)), q.topic, q.id, p, t.Partitions[j].LeaderEpoch}
+		asking.Go(func() { doubts[i] = q.checkPartitionRead(ctx, l, positions[p]) })
 	}
 	asking.Wait()
 	return cmp.Or(doubts...)
 }
 
-// isPartitionRead tells whether a leader has no record at or after a position.
-func (q *consuming) isPartitionRead(ctx context.Context, l leader, position int64) error {
+// checkPartitionRead returns an error unless a leader has no record at or after a position.
+func (q *consuming) checkPartitionRead(ctx context.Context, l partitionLeader, position int64) error {
+	if position == unknown {
+		return fmt.Errorf("there may be more records: group %s has not said where to begin in partition %d of topic %s",
+			q.group, l.partition, q.topic)
+	}
 	end, err := l.offset(ctx, latest)
+	if err == nil && position == latest {
+		if position, err = l.offset(ctx, q.began.UnixMilli()); position < 0 {
+			position = end
+		}
+	}
 	if err == nil && position < end {
 		var start int64
 		start, err = l.offset(ctx, earliest)
-		if err == nil && position == latest && start < end {
-			return fmt.Errorf("records may have been missed: it was not known where to begin in partition %d of "+
-				"topic %s; %s", l.partition, q.topic, seeStatus)
-		}
 		position = max(position, start) // what is deleted can't be read
 	}
 	if err == nil {
@@ -83,17 +94,17 @@ func (q *consuming) errNoAnswer(partition int32, why error) error {
 		partition, q.topic), why, "")
 }
 
-// A leader is asked about one partition, and nobody else is: the client would ask any broker who leads, and that one
-// may be frozen. With the epoch a broker that leads no more refuses.
-type leader struct {
+// A partitionLeader sends requests straight to the leader of one partition. The client would first ask any broker,
+// which may be frozen. The epoch makes a former leader refuse.
+type partitionLeader struct {
 	broker           kmsg.Requestor
 	topic            string
 	id               [16]byte
 	partition, epoch int32
 }
 
-// offset returns the partition's earliest or latest offset.
-func (l leader) offset(ctx context.Context, which int64) (int64, error) {
+// offset returns the partition's earliest or latest offset, or the first one from a time on; -1 where there is none.
+func (l partitionLeader) offset(ctx context.Context, which int64) (int64, error) {
 	p := kmsg.NewListOffsetsRequestTopicPartition()
 	p.Partition, p.CurrentLeaderEpoch, p.Timestamp = l.partition, l.epoch, which
 	response, err := listOffsets(l.topic, p).RequestWith(ctx, l.broker)
@@ -111,7 +122,7 @@ var errNotInAnswer = errors.New("the answer leaves it out")
 
 // nextRecord skips the offsets that have no record, up to end. Transaction markers and compaction leave such offsets,
 // and the client passes them without a word.
-func (l leader) nextRecord(ctx context.Context, offset, end int64) (int64, error) {
+func (l partitionLeader) nextRecord(ctx context.Context, offset, end int64) (int64, error) {
 	for offset < end {
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = l.partition, l.epoch, offset, 64<<10

@@ -1,10 +1,14 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
 	"hash/crc32"
+	"io"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -166,7 +170,7 @@ func TestConsumeReadsOnToTheEnd(t *testing.T) {
 func TestConsumeSkipsOffsetsWithoutRecords(t *testing.T) {
 	const control = 0x30
 	record := (&kmsg.Record{Length: 10, Key: []byte{0, 0, 0, 1}}).AppendTo(nil)
-	l := leader{broker: batchesAt{
+	l := partitionLeader{broker: batchesAt{
 		0: {FirstOffset: 0, NumRecords: 1, Records: record},
 		1: {FirstOffset: 1, NumRecords: 1, Records: record, Attributes: control},
 		2: {FirstOffset: 4, LastOffsetDelta: 2},
@@ -189,4 +193,86 @@ func (bs batchesAt) Request(_ context.Context, r kmsg.Request) (kmsg.Response, e
 	return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{
 		{Partitions: []kmsg.FetchResponseTopicPartition{{RecordBatches: b}}},
 	}}, nil
+}
+
+// A member reads a partition that is added while it runs, from its start.
+func TestMemberReadsAnAddedPartition(t *testing.T) {
+	c := newCluster(t, 1, "--set", "group.initial.rebalance.delay.ms=0")
+	c.start(1)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	c.createOn(ctx, "orders", []int32{1})
+	c.write(ctx, c.client(), "orders", 0, 0, 1)
+	admin, committed := kadm.NewClient(c.client()), kadm.Offsets{}
+	committed.AddOffset("orders", 0, 0, -1)
+	if err := admin.CommitAllOffsets(ctx, "billing", committed); err != nil {
+		t.Fatal(err)
+	}
+	out, stderr := &firstWrite{before: func() {
+		if _, err := admin.CreatePartitions(ctx, 1, "orders"); err != nil {
+			t.Error(err)
+		}
+		c.write(ctx, c.client(), "orders", 1, 0, 2)
+	}}, &processLog{}
+	args := strings.Fields("consume orders -g billing --timeout 1s -b " + c.kafka[0])
+	if code := run(ctx, args, nil, out, stderr); code != exitOK || out.lines != 3 {
+		t.Errorf("it ends with %d after %d records: %s", code, out.lines, stderr)
+	}
+}
+
+// What is published after the command has begun is read, also of a partition that had no leader then.
+func TestConsumeBeginsWithoutLeader(t *testing.T) {
+	c := newCluster(t, 3)
+	c.start(1, 2, 3)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	c.createOn(ctx, "orders", []int32{1}, []int32{3})
+	c.write(ctx, c.client(), "orders", 1, 0, 1) // too early to be read
+	c.servers[2].kill()
+	reading, begun := context.WithCancel(ctx)
+	defer begun()
+	go func() { // the first of these that comes tells that the command has begun
+		for client := c.client(); reading.Err() == nil; time.Sleep(100 * time.Millisecond) {
+			client.ProduceSync(reading, &kgo.Record{Topic: "orders", Partition: 0})
+		}
+	}()
+	var got bytes.Buffer
+	out, stderr := &firstWrite{before: func() {
+		begun()
+		c.start(3)
+		c.write(ctx, c.client(), "orders", 1, 1, 3)
+	}}, &processLog{}
+	args := strings.Fields("consume orders --print-offset --timeout 2s -b " + c.kafka[0])
+	code := run(ctx, args, nil, io.MultiWriter(out, &got), stderr)
+	if second := regexp.MustCompile(`(?m)^1:\d`).FindAllString(got.String(), -1); code != exitOK ||
+		!slices.Equal(second, []string{"1:1", "1:2"}) {
+		t.Errorf("it ends with %d after %v: %s", code, second, stderr)
+	}
+}
+
+// A member keeps its partitions until it has printed and committed what it got, however slow its output is.
+func TestSlowMemberCommitsBeforeARebalance(t *testing.T) {
+	c := newCluster(t, 1, "--set", "group.initial.rebalance.delay.ms=0")
+	c.start(1)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	c.createOn(ctx, "orders", []int32{1}, []int32{1})
+	c.write(ctx, c.client(), "orders", 0, 0, 1)
+	c.write(ctx, c.client(), "orders", 1, 0, 1)
+	args := strings.Fields("consume orders -g billing --from-beginning --timeout 1s -b " + c.kafka[0])
+	other, ended := &firstWrite{before: func() {}}, make(chan struct{})
+	slow := &firstWrite{before: func() {
+		go func() {
+			defer close(ended)
+			run(ctx, args, nil, other, io.Discard)
+		}()
+		select {
+		case <-ended:
+		case <-time.After(8 * time.Second): // two heartbeats, and the rebalances that they tell of
+		}
+	}}
+	run(ctx, args, nil, slow, io.Discard)
+	if <-ended; slow.lines+other.lines != 2 {
+		t.Errorf("the members print %d and %d of 2 records", slow.lines, other.lines)
+	}
 }

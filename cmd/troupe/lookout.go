@@ -39,6 +39,7 @@ type lookout struct {
 	silent map[int32]bool   // whether the newest connection with a broker failed, by the broker's id
 	at     map[int32]string // the address of that
 	closed bool             // the client is, or is about to be; the command may have ended
+	hushed bool             // see hush
 	// looking has the addresses at which it is found out whether a broker is there, and whether another connection with
 	// it has ended meanwhile.
 	looking map[string]bool
@@ -74,7 +75,7 @@ func (l *lookout) note(m kgo.BrokerMetadata, err error) {
 	switch {
 	case m.NodeID < 0, known && silent == (err != nil): // a seed, whose broker has an id as well, or no news
 		return
-	case l.closed, errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed): // the command ends
+	case l.closed, l.hushed, errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed): // the command ends
 		return
 	}
 	l.silent[m.NodeID] = err != nil
@@ -148,17 +149,21 @@ func (l *lookout) say(format string, args ...any) {
 func (l *lookout) tell(format string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.closed {
+	if !l.closed && !l.hushed {
 		fmt.Fprintf(l.c.err, "troupe: "+format+"\n", args...)
 	}
 }
 
 // OnClientClosed is called when the client is closed. Connections that it had begun may still fail.
-func (l *lookout) OnClientClosed(*kgo.Client) { l.hush() }
-
-// hush has it tell nothing more.
-func (l *lookout) hush() {
+func (l *lookout) OnClientClosed(*kgo.Client) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.closed = true
+}
+
+// hush has it tell nothing for a while, or ends that.
+func (l *lookout) hush(is bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.hushed = is
 }
