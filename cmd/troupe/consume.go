@@ -48,8 +48,8 @@ func newConsume(c *console) *cobra.Command {
 		Short:      "Print the records of a topic, as they come",
 		SuggestFor: []string{"sub", "subscribe", "read"},
 		Long: `Print the values of a topic's records, one a line, as they come, until Ctrl+C.
-Without --from-beginning it begins with what is published from now on; a group does so the first time, and later begins
-where it stopped.
+Without --from-beginning it begins with what is published from now on; a group does so the first time that it reads a
+partition, and later begins where it stopped.
 
 With --timeout it ends with 0 once it has read its partitions to their ends. A group's member counts only those that
 are assigned to it then. It ends with 1 where a leader does not answer, or has records that do not come.
@@ -233,8 +233,12 @@ func (q *consuming) joinsAgain(err error) bool {
 	if q.timeout > 0 || !errors.As(err, &lost) {
 		return false
 	}
-	return !errors.As(err, &refused) || refused.Retriable ||
-		refused == kerr.UnknownMemberID || refused == kerr.IllegalGeneration
+	return !errors.As(err, &refused) || refused.Retriable || isThrownOut(err)
+}
+
+// isThrownOut tells whether a coordinator has refused a member since it has not waited for it any longer.
+func isThrownOut(err error) bool {
+	return errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration)
 }
 
 // consume prints records until there are as many as were wanted, nothing comes any more, or the context ends.
@@ -275,7 +279,9 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q *consuming) 
 			unheard.Stop()
 			b.lookout.hush(false)
 			wait, giveUpAt = q.timeout, time.Time{}
-			if err := q.commit(ctx, client); err != nil {
+			if err := q.commit(ctx, client); isThrownOut(err) { // the next poll says so, too
+				b.lookout.tell("group %s has gone on without this member; its last records will come again", q.group)
+			} else if err != nil {
 				return fmt.Errorf("commit the group's offsets: %w", err)
 			}
 		}

@@ -142,7 +142,8 @@ func (q *consuming) groupOptions() []kgo.Opt {
 	var member *kgo.Client
 	return []kgo.Opt{
 		kgo.ConsumeTopics(q.topic), kgo.ConsumerGroup(q.group), kgo.ConsumeStartOffset(kgo.NewOffset().At(q.from)),
-		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+		// A member whose output is blocked holds up a rebalance, but not for as long as the others wait for one.
+		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.RebalanceTimeout(joinWithin / 3),
 		// Only revoked partitions are forgotten. Lost ones stay: a member that was thrown out has not read them.
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
 			q.positions.forget(gone[q.topic])
@@ -200,7 +201,7 @@ func (q *consuming) takeUpNew(client *kgo.Client, exists func(partition int32) b
 
 // beginAt sets the positions to where the client is to begin. The client does not tell where earliest and latest were,
 // so it is given numbers in their place; beginAt returns those. A partition that can't be asked for its end now may
-// have grown when it can. It is read from the time at which the command began.
+// have grown when it can. It is read from the time at which the command began, as far as its records' timestamps tell.
 func (q *consuming) beginAt(
 	ctx context.Context, client *kgo.Client, starts map[int32]kgo.Offset,
 ) map[int32]kgo.EpochOffset {
