@@ -35,7 +35,7 @@ type consuming struct {
 	from      int64           // where to begin in a partition: a number, earliest or latest
 	began     time.Time       // latest is what has been published since
 	id        kadm.TopicID    // tells the topic from a later one of its name
-	atFirst   int             // how many partitions the topic had when the command began
+	atFirst   int             // how many partitions the topic had when the command, or its group, began
 	assigned  context.Context // is done once the group has first said what to read
 	positions positions
 	added     additions
@@ -48,8 +48,8 @@ func newConsume(c *console) *cobra.Command {
 		Short:      "Print the records of a topic, as they come",
 		SuggestFor: []string{"sub", "subscribe", "read"},
 		Long: `Print the values of a topic's records, one a line, as they come, until Ctrl+C.
-Without --from-beginning it begins with what is published from now on; a group does so the first time that it reads a
-partition, and later begins where it stopped.
+Without --from-beginning it begins with what is published from now on; a group does so the first time, and later begins
+where it stopped. Partitions that were added since are read from their starts.
 
 With --timeout it ends with 0 once it has read its partitions to their ends. A group's member counts only those that
 are assigned to it then. It ends with 1 where a leader does not answer, or has records that do not come.

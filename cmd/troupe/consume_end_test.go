@@ -195,7 +195,7 @@ func (bs batchesAt) Request(_ context.Context, r kmsg.Request) (kmsg.Response, e
 	}}, nil
 }
 
-// A member reads a partition that is added while it runs, from its start.
+// A member reads a partition from its start that is added while it runs, or between two runs.
 func TestMemberReadsAnAddedPartition(t *testing.T) {
 	c := newCluster(t, 1, "--set", "group.initial.rebalance.delay.ms=0")
 	c.start(1)
@@ -208,16 +208,23 @@ func TestMemberReadsAnAddedPartition(t *testing.T) {
 	if err := admin.CommitAllOffsets(ctx, "billing", committed); err != nil {
 		t.Fatal(err)
 	}
-	out, stderr := &firstWrite{before: func() {
+	add := func(partition int32) {
 		if _, err := admin.CreatePartitions(ctx, 1, "orders"); err != nil {
 			t.Error(err)
 		}
-		c.write(ctx, c.client(), "orders", 1, 0, 2)
-	}}, &processLog{}
-	args := strings.Fields("consume orders -g billing --timeout 1s -b " + c.kafka[0])
-	if code := run(ctx, args, nil, out, stderr); code != exitOK || out.lines != 3 {
-		t.Errorf("it ends with %d after %d records: %s", code, out.lines, stderr)
+		c.write(ctx, c.client(), "orders", partition, 0, 2)
 	}
+	expect := func(lines int, before func()) {
+		t.Helper()
+		out, stderr := &firstWrite{before: before}, &processLog{}
+		args := strings.Fields("consume orders -g billing --timeout 1s -b " + c.kafka[0])
+		if code := run(ctx, args, nil, out, stderr); code != exitOK || out.lines != lines {
+			t.Errorf("it ends with %d after %d records, not %d: %s", code, out.lines, lines, stderr)
+		}
+	}
+	expect(3, func() { add(1) })
+	add(2)
+	expect(2, func() {})
 }
 
 // What is published after the command has begun is read, also of a partition that had no leader then.

@@ -84,6 +84,7 @@ func (b *broker) whatToRead(ctx context.Context, q *consuming) ([]kgo.Opt, error
 		return nil, failed(err)
 	}
 	if q.group != "" {
+		q.atFirst = cmp.Or(q.committedPartitions(ctx, kadm.NewClient(client)), q.atFirst)
 		return q.groupOptions(), nil
 	}
 	starts := map[int32]kgo.Offset{}
@@ -133,6 +134,20 @@ func (q *consuming) partitionsToRead(ctx context.Context, a *kadm.Client) ([]int
 		}
 	}
 	return partitions, nil
+}
+
+// committedPartitions is how many partitions the topic had for the group, by the last one in which the group has an
+// offset. It is 0 where the group has none, or can't be asked.
+func (q *consuming) committedPartitions(ctx context.Context, a *kadm.Client) (n int) {
+	ctx, cancel := context.WithTimeout(ctx, reachWithin)
+	defer cancel()
+	offsets, _ := a.FetchOffsets(ctx, q.group) // joining tells what is wrong with the group
+	for p, o := range offsets[q.topic] {
+		if o.Err == nil && o.At >= 0 {
+			n = max(n, int(p)+1)
+		}
+	}
+	return n
 }
 
 // groupOptions have the positions follow a member's assignment.
