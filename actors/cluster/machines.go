@@ -11,8 +11,8 @@ import (
 )
 
 // Machines is the table of the kinds of machines that clients use: one more is one more row here. What other nodes ask
-// it has rows in actors/wire (see actors/coordinator). The controller is none
-// of them, because its log is there before any topic.
+// it has rows in actors/wire (see actors/coordinator). The controller is none of them, because its log is there before
+// any topic.
 func Machines(s *config.Settings) []coordinator.Kind {
 	groups := group.Options{
 		MinSessionTimeout:      s.Millis("group.min.session.timeout.ms"),

@@ -235,8 +235,8 @@ func (v *View) LeaderOf(number kafka.PartitionNumber) (l messages.Leader, ok boo
 }
 
 // IsLedWithout tells whether a partition's leader can do without the vote of the view's own node: its configuration is
-// settled, and the voters that are in sync on other nodes are a majority. That there is a leader does not prove
-// it, since a leader that has lost its majority leads on for a while.
+// settled, and the voters that are in sync on other nodes are a majority. That there is a leader does not prove it,
+// since a leader that has lost its majority leads on for a while.
 func (v *View) IsLedWithout(number kafka.PartitionNumber, own kafka.BrokerID) bool {
 	l, _ := v.LeaderOf(number)
 	isOwn := func(id kafka.BrokerID) bool { return id == own }
