@@ -7,10 +7,9 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"troupe/actors/messages"
 	"troupe/actors/topology"
-	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 const (
@@ -32,13 +31,6 @@ const (
 type beginners struct {
 	since     map[kafka.PartitionNumber]time.Time
 	timerRuns bool // until the oldest of them has had its time
-}
-
-// A dueReplica is one that should run, and does not.
-type dueReplica struct {
-	number kafka.PartitionNumber
-	wantedPartition
-	config partition.Config
 }
 
 // room forgets the replicas that have a leader or have waited for beginnerPatience, and returns how many others may
@@ -67,14 +59,14 @@ func (p *partitions) letBegin(ctx actor.Context) {
 		if room == 0 {
 			break
 		}
-		p.waiting = slices.DeleteFunc(p.waiting, func(d dueReplica) bool {
-			if room == 0 || p.mayBeLed(view, d.members) != mayBeLed {
+		p.waiting = slices.DeleteFunc(p.waiting, func(w wantedPartition) bool {
+			if room == 0 || p.mayBeLed(view, w.row) != mayBeLed {
 				return false
 			}
 			room--
-			b.since[d.number] = now
-			p.start(ctx, d.number, p.template.replicaOf(d.number, d.wantedPartition, d.config), d.members)
-			p.dismissSubstitute(d.number)
+			b.since[w.row.Number] = now
+			p.start(ctx, p.template.replicaOf(p.followed, w))
+			p.dismissSubstitute(w.row.Number)
 			return true
 		})
 	}
@@ -89,12 +81,12 @@ func (p *partitions) letBegin(ctx actor.Context) {
 }
 
 // mayBeLed tells whether most nodes of a partition's replicas are there.
-func (p *partitions) mayBeLed(view *topology.View, m *messages.Members) bool {
-	there := 0
-	for _, node := range m.Nodes {
-		if node == p.nodeID || view.IsLive(node) {
+func (p *partitions) mayBeLed(view *topology.View, row *metadata.Partition) bool {
+	replicas, there := row.All(), 0
+	for _, r := range replicas {
+		if r.Broker == p.nodeID || view.IsLive(r.Broker) {
 			there++
 		}
 	}
-	return 2*there > len(m.Nodes)
+	return 2*there > len(replicas)
 }

@@ -44,7 +44,7 @@
 //	membership ──► node        that the data folder is that of a cluster, and what others say that refuse it
 //	replica ──► partitions     GivenUp: it is to go; Forgotten: the disk is an older copy, or its metadata damaged
 //	partitions ──► coordinator   MetadataChanged, which goes on to keys: groups forget offsets in topics that are gone
-//	partitions ──► replica     Look: at the view, in which something has become of other nodes; Members, Configure,
+//	partitions ──► replica     Look: at the view, which has changed for other nodes or for its partition;
 //	                           MessagesLost, HandOver, RecoverReplica
 //	question ──► replica       Question: SurveyReplica, here and on other nodes, or its substitute while it waits to
 //	                           begin; ──► controller: controller.RecoverPartitions
@@ -62,8 +62,8 @@
 //	connection ──► session     session.Arrived, session.Closed; sessions ──► session: that the node drains
 //	all of them ──► who asked  Reply
 //
-// Members and Configure are messages, though a replica can look at the view. Its parent derives them from the metadata,
-// once for each partition and each topic, and sends them only to the replicas for which they have changed.
+// Nobody repeats parts of the view to a replica. Its parent says when to look, and only to the replicas for which
+// something has changed: a node has thousands.
 //
 // An actor on another node is sent to like one here: its PID has the node's id as the address, and a link encodes the
 // message (wire.Codec). What reaches nobody, because the node is not there or too much waits for it, is answered as

@@ -84,7 +84,7 @@ type (
 		number  kafka.PartitionNumber
 		name    kafka.TopicPartition
 		pid     *actor.PID
-		members *messages.Members
+		members *topology.Members
 	}
 	// RecoverReplica has a replica go on alone, once it knows what its row wishes for now.
 	RecoverReplica struct {
@@ -96,21 +96,24 @@ type (
 // replicas are those of the partitions that the metadata has on this node, whether they run or can't begin yet. In the
 // place of one an earlier replica may run, whose log stays until the partition is led.
 func (p *partitions) replicas() *heldReplicas {
-	image := p.router.View().Image
-	out := &heldReplicas{began: p.began}
-	for number, r := range p.running {
-		name, _ := image.NameOf(number)
+	view, out := p.router.View(), &heldReplicas{began: p.began}
+	add := func(number kafka.PartitionNumber, pid *actor.PID) {
 		if number == kafka.MetadataPartition {
-			name = kafka.TopicPartition{Topic: metadata.MetadataTopic}
-		}
-		if (number == kafka.MetadataPartition || p.isWanted(number)) && !r.ended {
-			out.replicas = append(out.replicas, heldReplica{number, name, r.pid, r.members})
+			name := kafka.TopicPartition{Topic: metadata.MetadataTopic}
+			out.replicas = append(out.replicas, heldReplica{number, name, pid, p.quorum().members(view)})
+		} else if _, isWanted := replicaOn(view.Image, number, p.nodeID); isWanted {
+			name, _ := view.Image.NameOf(number)
+			members := topology.MembersOf(view.Image.Partition(name))
+			out.replicas = append(out.replicas, heldReplica{number, name, pid, members})
 		}
 	}
-	for _, d := range p.waiting {
-		if p.isWanted(d.number) {
-			out.replicas = append(out.replicas, heldReplica{d.number, d.name, p.substitute, d.members})
+	for number, r := range p.running {
+		if !r.ended {
+			add(number, r.pid)
 		}
+	}
+	for _, w := range p.waiting {
+		add(w.row.Number, p.substitute)
 	}
 	slices.SortFunc(out.replicas, func(a, b heldReplica) int { return cmp.Compare(a.number, b.number) })
 	return out
@@ -267,13 +270,13 @@ func (r *Operator) elsewhere(ctx context.Context) error {
 
 // isBegun tells whether the others were given up for a replica that has not gone on yet. Nobody goes by it before it
 // has, though it may lead.
-func isBegun(m *messages.Members, s *partition.Survey) bool {
+func isBegun(m *topology.Members, s *partition.Survey) bool {
 	return s.RaftID == m.Survivor && s.Since != m.Since
 }
 
 // goesFirst tells whether a replica is to go on rather than another one: it has more of the log. But where an operator
 // has had one go on already, which may not have come to it yet, no other goes on in its place while it is there.
-func goesFirst(m *messages.Members, s, other *partition.Survey) bool {
+func goesFirst(m *topology.Members, s, other *partition.Survey) bool {
 	switch m.Survivor {
 	case s.RaftID:
 		return other.Behind(s) || m.IsGivenUp(other.RaftID, other.Since)

@@ -9,7 +9,6 @@ import (
 
 	"troupe/actors"
 	"troupe/actors/coordinator"
-	"troupe/actors/messages"
 	"troupe/actors/topology"
 	"troupe/partition"
 	"troupe/partition/consensus"
@@ -21,7 +20,7 @@ import (
 // Of the replicas that are there the one with most of the log goes on. Those that were given up for another one don't
 // go first while that one is there, though it may have less.
 func TestWhoGoesFirst(t *testing.T) {
-	m := &messages.Members{Survivor: 1, Since: 50_007}
+	m := &topology.Members{Survivor: 1, Since: 50_007}
 	has := func(id uint64, term consensus.Term, last consensus.Index) *partition.Survey {
 		s := &partition.Survey{RaftID: id, Term: term, LastTerm: term, Last: last}
 		if term == 0 || term > m.Since { // its log has begun since the recovery, or has gone through it
@@ -58,7 +57,7 @@ func TestRecoveryHasBegun(t *testing.T) {
 		since, has   consensus.Term
 		want         bool
 	}{{1, 1, 50_007, 0, true}, {1, 1, 50_007, 50_007, false}, {1, 4, 50_007, 0, false}, {0, 1, 0, 0, false}} {
-		m := &messages.Members{Survivor: test.survivor, Since: test.since}
+		m := &topology.Members{Survivor: test.survivor, Since: test.since}
 		if got := isBegun(m, &partition.Survey{RaftID: test.id, Since: test.has}); got != test.want {
 			t.Errorf("%+v: %v", test, got)
 		}
@@ -146,7 +145,7 @@ func TestLostBrokerOfWhichOnlyTheLogKnows(t *testing.T) {
 func TestGoneReplicasAreInOrder(t *testing.T) {
 	l := &LostPartition{}
 	l.give(&partition.Survey{RaftID: 1, Voters: []uint64{1, 5, 6, 7}},
-		heldReplica{members: &messages.Members{Nodes: map[uint64]kafka.BrokerID{1: 3, 5: 2, 6: 1}}},
+		heldReplica{members: &topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 3, 5: 2, 6: 1}}},
 		&heldReplicas{}, topology.NewView(metadata.NewImage()))
 	var ids []uint64
 	for _, g := range l.Gone {

@@ -75,7 +75,7 @@ func isDispensable(view *topology.View, number kafka.PartitionNumber) bool {
 		return false
 	}
 	l, _ := view.LeaderOf(number)
-	named := membersOf(view.Image.Partition(tp)).Nodes // no broker has the id 0
+	named := topology.MembersOf(view.Image.Partition(tp)).Nodes // no broker has the id 0
 	return !slices.ContainsFunc(slices.Concat(l.Voters, l.Learners), func(id uint64) bool { return named[id] == 0 })
 }
 

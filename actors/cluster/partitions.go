@@ -14,10 +14,8 @@ import (
 	"troupe/actors/replica"
 	"troupe/actors/topology"
 	"troupe/partition"
-	"troupe/partition/controller"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore"
-	"troupe/partition/metadata"
 )
 
 // partitions is the parent of the replicas. It brings what runs here in line with what the metadata says, and has the
@@ -45,16 +43,16 @@ type partitions struct {
 	// on. orphans are partitions of which the store holds such a replica, and none runs.
 	departing bool
 	orphans   []kafka.PartitionNumber
-	seen      topology.Nodes  // at which the replicas were last asked to look
-	followed  *metadata.Image // with which they were last brought in line
-	// untold are the internal partitions whose coordinators here have not heard of that image. reconcile names them
+	seen      topology.Nodes // at which the replicas were last asked to look
+	followed  *topology.View // with which they were last brought in line; nil while the view allows none
+	// untold are the internal partitions whose coordinators here have not heard of its image. reconcile names them
 	// all, and tellCoordinators takes out those that the view has led here.
 	untold    []kafka.PartitionNumber
 	began     time.Time
 	ending    bool // the actor is, or this incarnation of it: the replicas end with it
 	beginners beginners
 	// waiting are the replicas that can't begin yet, in the order of their numbers. substitute answers in their names.
-	waiting    []dueReplica
+	waiting    []wantedPartition
 	substitute *actor.PID
 }
 
@@ -62,10 +60,8 @@ type partitions struct {
 type running struct {
 	pid        *actor.PID
 	raftID     uint64 // 0 for one that was given up (messages.GivenUp)
-	config     partition.Config
-	members    *messages.Members
-	ended      bool // it has failed for good
-	restarting bool // see restartAsSuccessor
+	ended      bool   // it has failed for good
+	restarting bool   // see restartAsSuccessor
 }
 
 // What the parent of the replicas hears.
@@ -105,8 +101,8 @@ func (p *partitions) Receive(ctx actor.Context) {
 		m.Run(p)
 	case *viewChanged:
 		p.notifyReplicas(ctx)
-		p.quorum(ctx)
-		if v := p.router.View(); v.Image != p.followed || v.Damaged || p.departing {
+		p.look(ctx, kafka.MetadataPartition)
+		if v := p.router.View(); p.followed == nil || v.Image != p.followed.Image || v.Damaged || p.departing {
 			p.reconcile(ctx)
 		} else {
 			p.letBegin(ctx)
@@ -160,9 +156,9 @@ func (p *partitions) started(ctx actor.Context) {
 	}
 }
 
-// review has another look at who votes on the metadata.
+// review has the metadata's replica look once more at who should vote.
 func (p *partitions) review(ctx actor.Context) {
-	p.quorum(ctx)
+	p.look(ctx, kafka.MetadataPartition)
 	p.after(ReviewEvery, func() { p.review(ctx) })
 }
 
@@ -209,7 +205,7 @@ func (p *partitions) notifyReplicas(ctx actor.Context) {
 	}
 	for _, number := range slices.Sorted(maps.Keys(p.running)) {
 		if !slices.Equal(failed[number], now[number]) {
-			ctx.Send(p.running[number].pid, &messages.Look{})
+			p.look(ctx, number)
 		}
 	}
 }
@@ -221,60 +217,45 @@ func (p *partitions) all(ctx actor.Context, message any) {
 	}
 }
 
-// reconcile starts, configures and stops replicas, and has the machines here look at the metadata. Before the view is
-// complete it starts those that the store holds something of, no new ones: what the metadata says may be of a time
+// reconcile starts and stops replicas, and has the others and the machines here look at the metadata. Before the view
+// is complete it starts those that the store holds something of, no new ones: what the metadata says may be of a time
 // before the partition was deleted, here and on other nodes, and they would found it anew. For the same reason they
 // delete nothing by retention until then.
 func (p *partitions) reconcile(ctx actor.Context) {
 	view := p.router.View()
-	image, folder := view.Image, p.identity()
-	p.followed, p.untold = image, nil
+	folder, hasChanged := p.identity(), changesBetween(p.followed, view, p.nodeID)
+	p.followed, p.untold = nil, nil
 	if folder.Replica != 0 && p.running[kafka.MetadataPartition] == nil {
-		p.start(ctx, kafka.MetadataPartition, p.template.metadataReplica(folder.ClusterID, folder.Replica),
-			p.metadataMembers())
+		p.start(ctx, p.template.metadataReplica(folder.ClusterID, p.quorum()))
 	}
-	// Until the controller has registered this folder, the replicas that the metadata names are those of another one.
-	if me := image.Broker(p.nodeID); view.Damaged || me == nil || me.StoreID != folder.StoreID {
-		p.followed = nil
+	if view.Damaged || !isRegistered(view, p.nodeID, folder.StoreID) {
 		return
 	}
-	wanted, configs := partitionsOf(image, p.nodeID), map[string]partition.Config{}
-	var due []dueReplica
+	p.followed = view
+	for _, number := range slices.Sorted(maps.Keys(p.running)) {
+		if hasChanged(number) {
+			p.look(ctx, number)
+		}
+	}
+	wanted := partitionsOf(view.Image, p.nodeID)
+	var due []wantedPartition
 	for _, number := range slices.Sorted(maps.Keys(wanted)) {
-		w := wanted[number]
-		r := p.running[number]
-		if r != nil && r.raftID == 0 && w.members.Survivor == w.raftID { // an operator has it go on after all
+		w, r := wanted[number], p.running[number]
+		if r != nil && r.raftID == 0 && w.row.Survivor == w.raftID { // an operator has it go on after all
 			r.raftID = w.raftID
 		}
-		if r != nil && r.raftID != w.raftID || p.dropping[number] { // an earlier replica goes first
+		switch {
+		case r != nil && r.raftID != w.raftID, p.dropping[number]: // an earlier replica goes first
 			delete(wanted, number)
-			continue
-		}
-		config, ok := configs[w.name.Topic]
-		if !ok {
-			config = p.template.partitionConfig(image, w)
-			if !view.Complete { // retention may have been made longer since
-				config.RetentionBytes, config.RetentionMillis = -1, -1
+		case r != nil:
+			if w.internal {
+				p.untold = append(p.untold, number)
 			}
-			configs[w.name.Topic] = config
-		}
-		if r == nil {
-			switch {
-			case !view.Complete && !p.held[number]:
-			case len(w.members.Nodes) > 1:
-				due = append(due, dueReplica{number, w, config})
-			default:
-				p.start(ctx, number, p.template.replicaOf(number, w, config), w.members)
-			}
-			continue
-		}
-		if r.config != config && !r.ended {
-			r.config = config
-			ctx.Send(r.pid, &messages.Configure{Config: config})
-		}
-		p.setMembers(ctx, r, w.members)
-		if w.internal {
-			p.untold = append(p.untold, number)
+		case !view.Complete && !p.held[number]:
+		case len(w.row.All()) > 1:
+			due = append(due, w)
+		default:
+			p.start(ctx, p.template.replicaOf(view, w))
 		}
 	}
 	p.tellCoordinators(ctx)
@@ -302,17 +283,6 @@ func (p *partitions) isWanted(number kafka.PartitionNumber) bool {
 	return ok
 }
 
-func (p *partitions) setMembers(ctx actor.Context, r *running, m *messages.Members) {
-	old := r.members
-	same := maps.Equal(old.Nodes, m.Nodes) && slices.Equal(old.Voters, m.Voters) &&
-		slices.Equal(old.Learners, m.Learners) && old.Survivor == m.Survivor && old.Since == m.Since &&
-		old.Back == m.Back
-	if !same && !r.ended {
-		r.members = m
-		ctx.Send(r.pid, m)
-	}
-}
-
 // stopOthers ends the replicas that are not wanted here any more; their data goes with them.
 func (p *partitions) stopOthers(ctx actor.Context, wanted map[kafka.PartitionNumber]wantedPartition) {
 	p.departing = false
@@ -328,9 +298,6 @@ func (p *partitions) stopOthers(ctx actor.Context, wanted map[kafka.PartitionNum
 		}
 		if !isDispensable(view, number) && !(r.raftID == 0 && isLedForGood(view, number)) {
 			p.departing = true
-			if name, ok := view.Image.NameOf(number); ok {
-				p.setMembers(ctx, r, membersOf(view.Image.Partition(name)))
-			}
 			p.restartAsSuccessor(ctx, number, r)
 			continue
 		}
@@ -346,56 +313,20 @@ func (p *partitions) stopOthers(ctx actor.Context, wanted map[kafka.PartitionNum
 	}
 }
 
-// quorum tells the metadata's replica where the others are, and who should vote.
-func (p *partitions) quorum(ctx actor.Context) {
-	if r := p.running[kafka.MetadataPartition]; r != nil {
-		p.setMembers(ctx, r, p.metadataMembers())
+// quorum finds the members of the metadata for the replica here.
+func (p *partitions) quorum() quorum {
+	return quorum{now: p.system.Now, began: p.began, nodeID: p.nodeID, raftID: p.identity().Replica}
+}
+
+// look has a replica look at the view, if it runs.
+func (p *partitions) look(ctx actor.Context, number kafka.PartitionNumber) {
+	if r := p.running[number]; r != nil && !r.ended {
+		ctx.Send(r.pid, &messages.Look{})
 	}
 }
 
-// metadataMembers are the replicas of the metadata: every registered node has one. Which of them vote only its leader
-// decides.
-func (p *partitions) metadataMembers() *messages.Members {
-	view := p.router.View()
-	m := &messages.Members{Nodes: map[uint64]kafka.BrokerID{p.identity().Replica: p.nodeID}}
-	var candidates []controller.Candidate
-	for _, b := range view.Image.Brokers() {
-		if b.RaftID == 0 {
-			continue
-		}
-		m.Nodes[b.RaftID] = b.ID
-		candidates = append(candidates, p.candidate(view, b))
-	}
-	l, ok := view.Controller()
-	if !ok || l.Broker != p.nodeID || len(candidates) == 0 {
-		return m
-	}
-	m.Voters = controller.Quorum(l.Voters, candidates, controller.VoterSilentMax)
-	for _, c := range candidates {
-		if !slices.Contains(m.Voters, c.RaftID) {
-			m.Learners = append(m.Learners, c.RaftID)
-		}
-	}
-	slices.Sort(m.Learners)
-	return m
-}
-
-func (p *partitions) candidate(view *topology.View, b *metadata.Broker) controller.Candidate {
-	c := controller.Candidate{
-		RaftID: b.RaftID, Broker: b.ID, Live: b.ID == p.nodeID || view.IsLive(b.ID),
-		Draining: view.Image.Draining(b.ID),
-	}
-	c.HasReplicas = c.Draining && view.Image.HasReplicas(b.ID)
-	if !c.Live {
-		c.Silent = p.system.Now().Sub(lastThere(view, b.ID, p.began))
-	}
-	return c
-}
-
-func (p *partitions) start(
-	ctx actor.Context, number kafka.PartitionNumber, o replica.Options, members *messages.Members,
-) {
-	o.Members = members
+func (p *partitions) start(ctx actor.Context, o replica.Options) {
+	number := o.Partition.Number
 	pid, err := replica.Spawn(ctx, o)
 	if err != nil {
 		// The node serves without it. What runs is looked at again with the next change of the metadata.
@@ -407,7 +338,7 @@ func (p *partitions) start(
 	if p.router.View().IsOutOfService(number, p.nodeID) { // it could not be started before
 		ctx.Send(p.directory, messages.InService(number, p.nodeID, true))
 	}
-	p.running[number] = &running{pid: pid, raftID: o.Partition.RaftID, config: o.Partition.Config, members: members}
+	p.running[number] = &running{pid: pid, raftID: o.Partition.RaftID}
 }
 
 // terminated is called when a replica has ended, once: a parent that watches its children as well hears of each twice,

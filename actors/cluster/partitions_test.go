@@ -84,14 +84,7 @@ func TestMetadataChangedBeforeLed(t *testing.T) {
 		p.system.Root().Send(parent, &viewChanged{})
 		st.Run(func() bool { return false }, 200)
 	}
-	change := func(key, value string) {
-		rows := []record.KeyValue{{Key: []byte(key), Value: []byte(value)}}
-		view, err := p.router.View().WithMetadata(rows, false, p.router.View().Upto+1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		show(view)
-	}
+	change := func(key, value string) { show(after(t, p.router.View(), key, value)) }
 	change("topic/"+metadata.OffsetsTopic,
 		`{"internal":true,"partitions":[{"number":8,"replicas":[{"broker":1,"raft":1}]}]}`)
 	change("broker/5", `{"store":"e"}`)
@@ -123,13 +116,13 @@ func TestReplicaThatCannotStart(t *testing.T) {
 				system: system, router: router, nodeID: 1, directory: directory,
 				running: map[kafka.PartitionNumber]*running{},
 			}
-			w := wantedPartition{name: kafka.TopicPartition{Topic: "orders"}, raftID: 1, founding: []uint64{1}}
-			o := template.replicaOf(5, w, template.machineConfig)
-			if _, err := system.Spawn(ctx, actors.Kind{Name: "squatter"}, "orders-0:5",
+			view := viewOf(t, `{"number":5,"replicas":[{"broker":1,"raft":1}]}`)
+			o := template.replicaOf(view, partitionsOf(view.Image, 1)[5])
+			if _, err := system.Spawn(ctx, actors.Kind{Name: "squatter"}, "t-0:5",
 				func() actor.Actor { return actor.ReceiveFunc(func(actor.Context) {}) }); err != nil {
 				t.Error(err)
 			}
-			p.start(ctx, 5, o, &messages.Members{})
+			p.start(ctx, o)
 		}
 	}))
 	if !st.Run(func() bool { return led[5].OutOfService }, 1000) {

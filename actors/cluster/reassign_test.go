@@ -103,7 +103,7 @@ func TestDispensable(t *testing.T) {
 
 func TestMembersOf(t *testing.T) {
 	view := viewOf(t, movingRow)
-	m := membersOf(view.Image.Partition(kafka.TopicPartition{Topic: "t"}))
+	m := topology.MembersOf(view.Image.Partition(kafka.TopicPartition{Topic: "t"}))
 	if got := fmt.Sprint(m.Nodes, m.Voters, m.Learners); got != "map[1:1 2:2 3:3 4:4] [2 3] []" {
 		t.Error(got)
 	}

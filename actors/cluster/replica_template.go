@@ -9,6 +9,7 @@ import (
 
 	"troupe/actors/coordinator"
 	"troupe/actors/replica"
+	"troupe/actors/topology"
 	"troupe/partition"
 	"troupe/partition/controller"
 	"troupe/partition/kafka"
@@ -68,12 +69,15 @@ func newReplicaTemplate(
 }
 
 // partitionConfig is what a topic's settings come to for its partitions.
-func (t *replicaTemplate) partitionConfig(image *metadata.Image, w wantedPartition) partition.Config {
+func (t *replicaTemplate) partitionConfig(view *topology.View, w wantedPartition) partition.Config {
 	if w.internal {
 		return t.machineConfig
 	}
 	s := t.settings
-	c := image.TopicConfig(w.name.Topic, s.nodeID, s.start.Static())
+	c := view.Image.TopicConfig(w.name.Topic, s.nodeID, s.start.Static())
+	if !view.Complete { // retention may have been made longer since
+		c.RetentionBytes, c.RetentionMillis = -1, -1
+	}
 	return partition.Config{
 		SegmentBytes: c.SegmentBytes, SegmentMillis: c.SegmentMillis,
 		RetentionBytes: c.RetentionBytes, RetentionMillis: c.RetentionMillis,
@@ -83,19 +87,20 @@ func (t *replicaTemplate) partitionConfig(image *metadata.Image, w wantedPartiti
 	}
 }
 
-// replica is one whose records are those of clients.
-func (t *replicaTemplate) replica(number kafka.PartitionNumber, w wantedPartition, c partition.Config) replica.Options {
-	o := t.common
+// replicaOf is the replica of a topic's partition, which a view has on this node.
+func (t *replicaTemplate) replicaOf(view *topology.View, w wantedPartition) replica.Options {
+	o, number, store := t.common, w.row.Number, view.Image.Broker(t.common.Broker).StoreID
 	p := &o.Partition
-	p.Number, p.Name, p.Config, p.RaftID, p.Founding = number, w.name, c, w.raftID, w.founding
-	return o
-}
-
-// replicaOf is the replica of a topic's partition.
-func (t *replicaTemplate) replicaOf(
-	number kafka.PartitionNumber, w wantedPartition, c partition.Config,
-) replica.Options {
-	o := t.replica(number, w, c)
+	p.Number, p.Name, p.RaftID, p.Founding = number, w.name, w.raftID, w.row.Founding()
+	// A later view may be Damaged. Its image is not older than this one all the same (View.Upto).
+	o.FromView = func(view *topology.View) (*topology.Members, partition.Config) {
+		row := view.Image.Partition(w.name)
+		if row == nil || row.Number != number || !isRegistered(view, t.common.Broker, store) {
+			return nil, partition.Config{}
+		}
+		return topology.MembersOf(row), t.partitionConfig(view, w)
+	}
+	o.Members, p.Config = o.FromView(view)
 	i := slices.Index(coordinator.Topics(t.machines), w.name.Topic)
 	if i < 0 {
 		return o
@@ -108,12 +113,15 @@ func (t *replicaTemplate) replicaOf(
 }
 
 // metadataReplica is the replica of the cluster's metadata, which is there before there is any metadata.
-func (t *replicaTemplate) metadataReplica(cluster string, raftID uint64) replica.Options {
-	w := wantedPartition{
-		name:   kafka.TopicPartition{Topic: metadata.MetadataTopic},
-		raftID: raftID, founding: []uint64{metadata.FounderRaftID},
+func (t *replicaTemplate) metadataReplica(cluster string, q quorum) replica.Options {
+	o := t.common
+	p := &o.Partition
+	p.Number, p.Name = kafka.MetadataPartition, kafka.TopicPartition{Topic: metadata.MetadataTopic}
+	p.RaftID, p.Founding = q.raftID, []uint64{metadata.FounderRaftID}
+	o.FromView = func(view *topology.View) (*topology.Members, partition.Config) {
+		return q.members(view), t.machineConfig
 	}
-	o := t.replica(kafka.MetadataPartition, w, t.machineConfig)
+	o.Members, p.Config = o.FromView(o.Router.View())
 	options := t.controller
 	options.ClusterID = cluster
 	return t.coordinated(o, coordinator.Options{

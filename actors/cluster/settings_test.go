@@ -28,10 +28,12 @@ func TestDynamicSettingsAreReadLive(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := &liveSettings{start: settings, nodeID: 1, router: topology.NewRouter()}
-		s.router.Set(topology.NewView(image))
+		view := topology.NewView(image)
+		view.Complete = true
+		s.router.Set(view)
 		connections, perHost := s.connectionLimits()
 		template := &replicaTemplate{settings: s}
-		return fmt.Sprint(template.partitionConfig(image, wantedPartition{}),
+		return fmt.Sprint(template.partitionConfig(view, wantedPartition{}),
 			image.TopicConfig("", 1, settings.Static()), connections, perHost, image.Draining(1))
 	}
 	for _, p := range config.BrokerProperties() {

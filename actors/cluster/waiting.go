@@ -49,15 +49,15 @@ func (s *substitute) Receive(ctx actor.Context) {
 }
 
 // setWaiting takes over which replicas have to wait.
-func (p *partitions) setWaiting(waiting []dueReplica) {
-	for _, d := range waiting {
-		if !isAmong(p.waiting, d.number) {
-			p.system.Alias(messages.ReplicaName(d.number), p.substitute)
+func (p *partitions) setWaiting(waiting []wantedPartition) {
+	for _, w := range waiting {
+		if !isAmong(p.waiting, w.row.Number) {
+			p.system.Alias(messages.ReplicaName(w.row.Number), p.substitute)
 		}
 	}
-	for _, d := range p.waiting {
-		if !isAmong(waiting, d.number) {
-			p.dismissSubstitute(d.number)
+	for _, w := range p.waiting {
+		if !isAmong(waiting, w.row.Number) {
+			p.dismissSubstitute(w.row.Number)
 		}
 	}
 	p.waiting = waiting
@@ -71,7 +71,7 @@ func (p *partitions) dismissSubstitute(number kafka.PartitionNumber) {
 }
 
 // isAmong looks for a partition among replicas that are in the order of their numbers.
-func isAmong(due []dueReplica, number kafka.PartitionNumber) bool {
-	_, is := sort.Find(len(due), func(i int) int { return cmp.Compare(number, due[i].number) })
+func isAmong(due []wantedPartition, number kafka.PartitionNumber) bool {
+	_, is := sort.Find(len(due), func(i int) int { return cmp.Compare(number, due[i].row.Number) })
 	return is
 }

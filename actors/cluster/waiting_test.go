@@ -20,6 +20,7 @@ import (
 	"troupe/partition/kafka"
 	"troupe/partition/logstore"
 	"troupe/partition/logstore/logstoretest"
+	"troupe/partition/metadata"
 )
 
 // Who asks what a replica knows that has to wait is told to ask again, on this node as on others: one that does not
@@ -148,11 +149,11 @@ func TestNamesOfReplicasThatWait(t *testing.T) {
 		_, ok := system.Actors().ProcessRegistry.GetLocal(messages.ReplicaName(number))
 		return ok
 	}
-	p.setWaiting([]dueReplica{{number: 5}, {number: 6}})
+	p.setWaiting([]wantedPartition{{row: &metadata.Partition{Number: 5}}, {row: &metadata.Partition{Number: 6}}})
 	if !known(5) || !known(6) {
 		t.Error("nobody answers for replicas that wait")
 	}
-	p.setWaiting([]dueReplica{{number: 6}})
+	p.setWaiting(p.waiting[1:])
 	if known(5) || !known(6) {
 		t.Error("5 does not wait any more, and 6 does")
 	}
@@ -177,7 +178,7 @@ func TestOrderOfBeginners(t *testing.T) {
 	view.Complete = true
 	st, p, parent := startPartitionsOn(t, logstoretest.NewMemory(func(sync func()) { sync() }), &view)
 	st.Run(func() bool { return len(p.running) > 0 }, 1000)
-	if len(p.waiting) != 2 || p.waiting[0].number != 4 || p.waiting[1].number != 8 {
+	if len(p.waiting) != 2 || p.waiting[0].row.Number != 4 || p.waiting[1].row.Number != 8 {
 		t.Errorf("these wait: %v", p.waiting)
 	}
 	st.Run(func() bool { return p.held != nil }, 100_000) // the parent looks once more when it has listed the store

@@ -1,7 +1,10 @@
 package cluster
 
 import (
-	"troupe/actors/messages"
+	"maps"
+	"reflect"
+
+	"troupe/actors/topology"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 )
@@ -11,8 +14,7 @@ type wantedPartition struct {
 	name     kafka.TopicPartition
 	internal bool
 	raftID   uint64
-	founding []uint64
-	members  *messages.Members
+	row      *metadata.Partition
 }
 
 // replicaOn returns the replica that the metadata has of a partition on a broker; ok is false where there is none.
@@ -26,6 +28,13 @@ func replicaOn(
 	return image.Partition(name).ReplicaOn(broker)
 }
 
+// isRegistered tells whether the controller has registered a node with a data folder. Until then the replicas that the
+// metadata names are those of another folder.
+func isRegistered(view *topology.View, broker kafka.BrokerID, store string) bool {
+	b := view.Image.Broker(broker)
+	return b != nil && b.StoreID == store
+}
+
 func partitionsOf(image *metadata.Image, broker kafka.BrokerID) map[kafka.PartitionNumber]wantedPartition {
 	out := map[kafka.PartitionNumber]wantedPartition{}
 	for _, t := range image.Topics() {
@@ -34,7 +43,7 @@ func partitionsOf(image *metadata.Image, broker kafka.BrokerID) map[kafka.Partit
 			if r, ok := p.ReplicaOn(broker); ok {
 				out[p.Number] = wantedPartition{
 					name: kafka.TopicPartition{Topic: t.Name, Partition: int32(i)}, internal: t.Internal,
-					raftID: r.RaftID, founding: p.Founding(), members: membersOf(p),
+					raftID: r.RaftID, row: p,
 				}
 			}
 		}
@@ -42,16 +51,16 @@ func partitionsOf(image *metadata.Image, broker kafka.BrokerID) map[kafka.Partit
 	return out
 }
 
-// membersOf is where a partition's replicas are, and which of them should vote in the end.
-func membersOf(p *metadata.Partition) *messages.Members {
-	m := &messages.Members{
-		Nodes: map[uint64]kafka.BrokerID{}, Voters: p.WishedVoters(), Survivor: p.Survivor, Since: p.Since,
+// changesBetween returns a function that tells whether a broker's replica of a partition may find other members or
+// settings in a view than in an earlier one. That one is nil where it is not known.
+func changesBetween(was, now *topology.View, broker kafka.BrokerID) func(kafka.PartitionNumber) bool {
+	// Images share what has not changed, so most comparisons end at the first pointer.
+	all := was == nil || was.Complete != now.Complete ||
+		!reflect.DeepEqual(was.Image.BrokerConfig(broker, nil), now.Image.BrokerConfig(broker, nil))
+	return func(number kafka.PartitionNumber) bool {
+		name, _ := now.Image.NameOf(number)
+		topic := metadata.Resource{Kind: metadata.TopicResource, Name: name.Topic}
+		return all || !reflect.DeepEqual(was.Image.Partition(name), now.Image.Partition(name)) ||
+			!maps.Equal(was.Image.Config(topic), now.Image.Config(topic))
 	}
-	if p.Survivor != 0 {
-		m.Back = min(len(p.Replicas)-len(p.Adding), len(p.Wish()))
-	}
-	for _, r := range p.All() {
-		m.Nodes[r.RaftID] = r.Broker
-	}
-	return m
 }

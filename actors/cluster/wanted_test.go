@@ -1,10 +1,15 @@
 package cluster
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
+	"troupe/actors"
+	"troupe/actors/topology"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
+	"troupe/partition/record"
 )
 
 // A reassignment of a partition that was recovered once does not have records wait for replicas that are to come or go.
@@ -24,8 +29,64 @@ func TestReplicasThatAreToBeBack(t *testing.T) {
 		for i := range test.replicas {
 			p.Replicas = append(p.Replicas, metadata.Replica{Broker: kafka.BrokerID(i + 1), RaftID: uint64(i + 1)})
 		}
-		if got := membersOf(&p).Back; got != test.want {
+		if got := topology.MembersOf(&p).Back; got != test.want {
 			t.Errorf("%s: %d replicas are to be back, want %d", test.name, got, test.want)
+		}
+	}
+}
+
+// after returns a view with one more row of the metadata.
+func after(t *testing.T, view *topology.View, key, value string) *topology.View {
+	t.Helper()
+	next, err := view.WithMetadata([]record.KeyValue{{Key: []byte(key), Value: []byte(value)}}, false, view.Upto+1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return next
+}
+
+// A replica is asked to look when it would find something new, and the others are left alone.
+func TestChangesBetween(t *testing.T) {
+	const rows = `{"number":7,"replicas":[{"broker":1,"raft":1}]},{"number":8,"replicas":[{"broker":1,"raft":1}%s]}`
+	was := viewOf(t, fmt.Sprintf(rows, ""))
+	complete := *was
+	complete.Complete = true
+	for _, test := range []struct {
+		name     string
+		was, now *topology.View
+		want     string
+	}{
+		{"nothing is known of before", nil, was, "true true"},
+		{"the view is complete", was, &complete, "true true"},
+		{"another topic", was, after(t, was, "topic/u", `{"partitions":[{"number":9}]}`), "false false"},
+		{"its settings", was, after(t, was, "config/topic/u", `{"retention.ms":"5"}`), "false false"},
+		{"another broker's settings", was, after(t, was, "config/broker/2", `{"log.retention.ms":"5"}`), "false false"},
+		{"the topic's settings", was, after(t, was, "config/topic/t", `{"retention.ms":"5"}`), "true true"},
+		{"this broker's", was, after(t, was, "config/broker/1", `{"log.retention.ms":"5"}`), "true true"},
+		{"those of all brokers", was, after(t, was, "config/broker/", `{"log.retention.ms":"5"}`), "true true"},
+		{"one more replica", was, viewOf(t, fmt.Sprintf(rows, `,{"broker":2,"raft":2}`)), "false true"},
+	} {
+		if has := changesBetween(test.was, test.now, 1); fmt.Sprint(has(7), has(8)) != test.want {
+			t.Errorf("%s: %t %t, want %s", test.name, has(7), has(8), test.want)
+		}
+	}
+}
+
+// A replica does not go by the row of a later topic of its name, nor by rows that are meant for another data folder.
+func TestWhatAReplicaFindsInAView(t *testing.T) {
+	system := actors.NewSystem(actors.Options{Stepper: actors.NewStepper(1, time.Now())})
+	view := viewOf(t, `{"number":7,"replicas":[{"broker":1,"raft":1}]}`)
+	o := templateOf(t, system, nil, topology.NewRouter()).replicaOf(view, partitionsOf(view.Image, 1)[7])
+	if m, _ := o.FromView(viewOf(t, `{"number":7,"replicas":[{"broker":2,"raft":2}]}`)); m == nil || m.Nodes[2] != 2 {
+		t.Errorf("after a reassignment it finds %+v", m)
+	}
+	for name, later := range map[string]*topology.View{
+		"the topic is made again": viewOf(t, `{"number":8,"replicas":[{"broker":1,"raft":1}]}`),
+		"the topic is deleted":    topology.NewRouter().View(),
+		"another folder":          after(t, view, "broker/1", `{"store":"another"}`),
+	} {
+		if m, _ := o.FromView(later); m != nil {
+			t.Errorf("%s: it finds %+v", name, m)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"troupe/actors/messages"
+	"troupe/actors/topology"
 	"troupe/partition/kafka"
 )
 
@@ -13,9 +14,10 @@ func TestAskedWhileAbsentReplicasAreAdded(t *testing.T) {
 	g := newRig(t, 1)
 	g.start(1)
 	g.ask(1, "a=1")
-	g.sys.Root().Send(g.led.Leader.Replica, &messages.Members{
+	g.members = &topology.Members{
 		Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2, 3: 3}, Voters: []uint64{1}, Learners: []uint64{2, 3},
-	})
+	}
+	g.sys.Root().Send(g.led.Leader.Replica, &messages.Look{})
 	const asked = 60
 	for slot := uint64(2); slot < asked; slot++ {
 		g.send(slot, "count")

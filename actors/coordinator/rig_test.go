@@ -62,7 +62,8 @@ type rig struct {
 	fault        func(kind string, m any)
 	change       func(*Options)
 	segmentBytes int64
-	hold         bool // the disk is slow: nothing is synced until release
+	members      *topology.Members // what the replica finds at its next look
+	hold         bool              // the disk is slow: nothing is synced until release
 	syncs        []func()
 
 	directory, client *actor.PID
@@ -125,6 +126,10 @@ func (g *rig) boot(inc uint64) {
 	if g.segmentBytes == 0 {
 		g.segmentBytes = 1 << 30
 	}
+	config := partition.Config{
+		SegmentBytes: g.segmentBytes, SegmentMillis: 1 << 60, RetentionBytes: -1, RetentionMillis: -1,
+		MinInsyncReplicas: 1, ProducerExpiry: time.Hour,
+	}
 	_, err := g.sys.Spawn(nil, actors.Kind{Name: "top"}, "top", func() actor.Actor {
 		return actor.ReceiveFunc(func(ctx actor.Context) {
 			if _, ok := ctx.Message().(*actor.Started); ok {
@@ -134,10 +139,10 @@ func (g *rig) boot(inc uint64) {
 						Partition: partition.Options{Number: 1, Name: kafka.TopicPartition{Topic: "m"}, Machine: true,
 							RaftID: 1, Founding: []uint64{1}, Tails: partition.NewTails(1 << 20),
 							ElectionTicks: 10, HeartbeatTicks: 2,
-							Config: partition.Config{
-								SegmentBytes: g.segmentBytes, SegmentMillis: 1 << 60, RetentionBytes: -1,
-								RetentionMillis: -1, MinInsyncReplicas: 1, ProducerExpiry: time.Hour,
-							}},
+							Config: config},
+						FromView: func(*topology.View) (*topology.Members, partition.Config) {
+							return g.members, config
+						},
 						Coordinator: func(parent actor.Context) (*actor.PID, error) { return Spawn(parent, o) },
 					})
 				if err != nil {

@@ -120,7 +120,7 @@ func (n *trioNode) boot(incarnation uint64, snapshotRecords int) {
 			n.replica, err = replica.Spawn(ctx, replica.Options{
 				System: n.sys, Store: n.store, Broker: n.id, Directory: directory, RetainEvery: time.Hour,
 				TickEvery: 50 * time.Millisecond,
-				Members:   &messages.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2, 3: 3}},
+				Members:   &topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2, 3: 3}},
 				Router:    n.router,
 				Partition: partition.Options{
 					Number: 1, Name: kafka.TopicPartition{Topic: "m"}, Machine: true, RaftID: uint64(n.id),

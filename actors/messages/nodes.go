@@ -10,7 +10,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"troupe/partition"
-	"troupe/partition/consensus"
 	"troupe/partition/kafka"
 )
 
@@ -104,42 +103,12 @@ type (
 type DiskFull struct{ Full bool }
 
 // Look asks a replica to look at the cluster once more (topology.View): which nodes are there, whose disks are full,
-// and which replicas of its partition are out of service.
+// and its partition's members, settings and replicas that are out of service.
 type Look struct{}
 
 // NodesUp tells the directory which of the other nodes are there, no others: something may have been lost that was said
 // before.
 type NodesUp struct{ Nodes []kafka.BrokerID }
-
-// Members tells a replica where the other replicas of its partition are, and which configuration the cluster wants for
-// it.
-type Members struct {
-	Nodes            map[uint64]kafka.BrokerID // by raft id, this node's own among them
-	Voters, Learners []uint64                  // the wish; both empty for none
-	// Survivor is the raft id of the replica that went on alone when the majority was lost, and Since the first term
-	// after that, which names the recovery; zero where that was never so.
-	Survivor uint64
-	Since    consensus.Term
-	// Back is how many replicas there are to be again, where the partition was recovered; else 0. While a reassignment
-	// is under way it is the smaller one of the numbers before and after it.
-	Back int
-}
-
-// IsGivenUp tells whether what a replica has was given up when its partition was recovered, by the recovery that its
-// log has gone through.
-func (m *Members) IsGivenUp(raftID uint64, since consensus.Term) bool {
-	return raftID != m.Survivor && since != m.Since
-}
-
-// ReplicaOn returns the raft id of the replica that a node is to have, 0 where it is to have none.
-func (m *Members) ReplicaOn(node kafka.BrokerID) (id uint64) {
-	for i, on := range m.Nodes {
-		if on == node {
-			id = max(id, i) // of two the older one is about to leave
-		}
-	}
-	return id
-}
 
 // GivenUp tells the parent of a replica that what the store holds was given up: it is to go, with its data, before the
 // partition can have another replica here, unless an operator has it go on after all.

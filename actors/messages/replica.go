@@ -6,9 +6,6 @@ import (
 	"troupe/partition/record"
 )
 
-// Configure gives a replica its settings as they are from now on.
-type Configure struct{ Config partition.Config }
-
 // Damaged tells a replica that the store has met a damaged entry of its log.
 type Damaged struct{ *partition.Damage }
 

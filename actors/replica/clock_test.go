@@ -35,7 +35,8 @@ func TestAppendTimeOfAClockThatIsBehind(t *testing.T) {
 	}
 	c := r.o.Partition.Config
 	c.LogAppendTime = true
-	r.o.System.Root().Send(r.self, &messages.Configure{Config: c})
+	r.o.FromView = showing(r.o.Members, c)
+	r.o.System.Root().Send(r.self, &messages.Look{})
 	right := st.Now().Add(month).UnixMilli()
 	r.o.System.Root().Send(r.self, messages.Ask(
 		partition.Produce{Batch: batchOf(t, 0), Acks: kafka.AcksAll}, messages.ReplyTo{PID: client},

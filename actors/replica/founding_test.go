@@ -10,6 +10,7 @@ import (
 
 	"troupe/actors"
 	"troupe/actors/messages"
+	"troupe/actors/topology"
 	"troupe/partition/kafka"
 )
 
@@ -24,7 +25,7 @@ func TestSilentFirstReplica(t *testing.T) {
 		return first, pid.Address == "2"
 	})
 	o := single(st, system)
-	o.Members = &messages.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2}}
+	o.Members = &topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2}}
 	o.TickEvery = 50 * time.Millisecond
 	o.Partition.Founding = []uint64{2, 1}
 	var err error
@@ -63,7 +64,7 @@ func TestFirstReplicaAwaitsItsVotes(t *testing.T) {
 		return voter, pid.Address == "2"
 	})
 	o := single(st, system)
-	o.Members = &messages.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2}}
+	o.Members = &topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2}}
 	o.TickEvery, o.Partition.Founding = time.Minute, []uint64{1, 2}
 	var err error
 	if voter.to, err = Spawn(nil, o); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"troupe/actors"
 	"troupe/actors/messages"
+	"troupe/actors/topology"
 	"troupe/partition"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore/logstoretest"
@@ -86,7 +87,7 @@ func TestHandOverIsTriedAgain(t *testing.T) {
 	follower.to, err = Spawn(nil, Options{
 		System: system, Store: logstoretest.NewMemory(func(sync func()) { st.AfterFunc(time.Millisecond, sync) }),
 		Broker: 1, Directory: other, RetainEvery: time.Hour, TickEvery: 50 * time.Millisecond,
-		Members: &messages.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2}}, Router: seeing(2),
+		Members: &topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2}}, Router: seeing(2),
 		Partition: partition.Options{
 			Number: 5, Name: kafka.TopicPartition{Topic: "orders"}, RaftID: 1, Founding: []uint64{1, 2},
 			Tails: partition.NewTails(1 << 20), ElectionTicks: 12, HeartbeatTicks: 2,

@@ -8,21 +8,25 @@ import (
 
 	"troupe/actors"
 	"troupe/actors/messages"
+	"troupe/actors/topology"
 	"troupe/partition/kafka"
 )
 
-// What the parent tells a replica that panics at that moment holds for the next incarnation.
-func TestToldWhilePanicking(t *testing.T) {
+// What a replica was to see when it panicked holds for the next incarnation.
+func TestLookWhilePanicking(t *testing.T) {
 	st := actors.NewStepper(1, time.UnixMilli(1_000_000))
 	system := actors.NewSystem(actors.Options{Address: "1", Stepper: st, Rand: st.Rand(),
 		Fault: func(_, _ string, message any) {
-			switch message.(type) {
-			case *messages.Configure, *messages.Members:
+			if _, ok := message.(*messages.Look); ok {
 				panic("a test wants it so")
 			}
 		}})
 	t.Cleanup(func() { st.Kill(system) })
 	o, incarnations := single(st, system), 0
+	config := o.Partition.Config
+	config.RetentionMillis = 7
+	members := &topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2}, Voters: []uint64{1}}
+	o.FromView = showing(members, config)
 	var now *replica
 	pid, err := system.Spawn(nil, kind, "replica", func() actor.Actor {
 		incarnations++
@@ -32,14 +36,8 @@ func TestToldWhilePanicking(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	config := o.Partition.Config
-	config.RetentionMillis = 7
-	members := &messages.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2}, Voters: []uint64{1}}
-	for _, told := range []any{&messages.Configure{Config: config}, members} {
-		before := incarnations
-		system.Root().Send(pid, told)
-		untilOn(t, st)("it leads again", func() bool { return incarnations > before && now.leads })
-	}
+	system.Root().Send(pid, &messages.Look{})
+	untilOn(t, st)("it leads again", func() bool { return incarnations > 1 && now.leads })
 	if now.o.Partition.Config != config || now.o.Members != members {
 		t.Errorf("it goes by %+v and %+v", now.o.Partition.Config, now.o.Members)
 	}

@@ -32,7 +32,7 @@ func newPeers(o *Options) peers {
 }
 
 // set takes over where the metadata says that replicas are.
-func (p *peers) set(m *messages.Members) {
+func (p *peers) set(m *topology.Members) {
 	for id, node := range m.Nodes {
 		p.heard(id, node)
 	}

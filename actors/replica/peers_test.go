@@ -20,12 +20,12 @@ func TestReplicasOfLostDisksAreNotLive(t *testing.T) {
 	router.Set(router.View().WithNodeUp(2).WithNodeUp(3))
 	p := newPeers(&Options{
 		Broker: 1, Router: router, Partition: partition.Options{Number: 7},
-		Members: &messages.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2, 3: 3}},
+		Members: &topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2, 3: 3}},
 	})
 	if got := fmt.Sprint(p.liveReplicas()); got != "[2 3]" {
 		t.Error(got)
 	}
-	p.set(&messages.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 4: 2, 3: 3}})
+	p.set(&topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 4: 2, 3: 3}})
 	if got := fmt.Sprint(p.liveReplicas()); got != "[3 4]" {
 		t.Error(got)
 	}

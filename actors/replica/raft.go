@@ -43,9 +43,7 @@ const (
 
 // join has a replica that was loaded take part.
 func (r *replica) join() {
-	m := r.shared.Members // they may have changed while it was loaded
-	r.p.Want(m.Voters, m.Learners, m.Back)
-	r.setPeers()
+	r.setMembers()
 	founding := r.o.Partition.Founding
 	switch {
 	case len(founding) == 1 && founding[0] == r.o.Partition.RaftID && !r.peers.areOthers():
@@ -75,36 +73,17 @@ func (r *replica) stopAwaiting() {
 	}
 }
 
+// setMembers tells the partition which configuration is wanted.
+func (r *replica) setMembers() {
+	m := r.o.Members
+	r.p.Want(m.Voters, m.Learners, m.Back)
+	r.setPeers()
+}
+
 // setPeers tells the partition how the other replicas are, and which have full disks.
 func (r *replica) setPeers() {
 	r.p.SetLive(r.peers.liveReplicas())
 	r.p.SetFull(r.peers.fullReplicas(r.o.Partition.RaftID))
-}
-
-// look follows what has become of other nodes since the last look.
-func (r *replica) look() {
-	was, now := r.peers.seen, r.o.Router.View().Nodes
-	r.peers.seen = now
-	if r.p == nil || !r.takesPart() {
-		return
-	}
-	r.setPeers()
-	if r.p.IsNew() && !r.awaitsFirst() {
-		r.p.Wake()
-	}
-	gone, came := now.NodesSince(&was)
-	for _, node := range gone {
-		r.died(node)
-	}
-	for _, node := range came {
-		r.lost(node)
-	}
-	if r.peers.isOutOfService(r.leader) {
-		r.gone(r.leader)
-	}
-	if !slices.Equal(was.FullDisks(), now.FullDisks()) {
-		r.deleteOld() // if anything may go, then now
-	}
 }
 
 // after has the replica do something after a while.

@@ -19,7 +19,7 @@ func (r *replica) goOnAlone(m *messages.RecoverReplica) {
 	}
 	r.turn() // what it has to write comes before
 	extra := consensus.Term(r.o.System.Rand(consensus.RecoveredTerms / 2))
-	w, err := r.p.Recover(m.Reachable, r.shared.Members.Since, extra, m.ExtraBatches)
+	w, err := r.p.Recover(m.Reachable, r.o.Members.Since, extra, m.ExtraBatches)
 	if err != nil {
 		r.answer(m.Reply, nil, err)
 		return
@@ -50,7 +50,7 @@ func (r *replica) replace() *replica {
 // isGivenUp tells whether the replica has what was given up: another one went on without it. It may be another replica
 // of this node whose data that is. A replica that is incomplete is given up as soon as the metadata names it no more.
 func (r *replica) isGivenUp() bool {
-	m, id := r.shared.Members, r.o.Partition.RaftID
+	m, id := r.o.Members, r.o.Partition.RaftID
 	return m.IsGivenUp(id, r.p.Since()) || r.isIncomplete() && m.ReplicaOn(r.o.Broker) != id
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"troupe/actors"
 	"troupe/actors/messages"
+	"troupe/actors/topology"
 	"troupe/partition"
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
@@ -88,7 +89,7 @@ func goOnAlone(t *testing.T, seed uint64) {
 			pid, err = Spawn(ctx, Options{
 				System: system, Store: store, Broker: 2, Directory: directory, RetainEvery: time.Hour,
 				TickEvery: 50 * time.Millisecond,
-				Members:   &messages.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2, 3: 3}, Voters: []uint64{2}},
+				Members:   &topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2, 3: 3}, Voters: []uint64{2}},
 				Router:    seeing(1),
 				Partition: partition.Options{
 					Number: 5, Name: kafka.TopicPartition{Topic: "orders"}, RaftID: 2, Founding: []uint64{1, 2, 3},
@@ -215,12 +216,12 @@ func TestGivenUpReplica(t *testing.T) {
 				var said *messages.GivenUp
 				var led *messages.Led
 				var pid *actor.PID
-				members := &messages.Members{
+				members := &topology.Members{
 					Nodes: map[uint64]kafka.BrokerID{1: 1, 4: 2, 5: 3}, Survivor: 1, Since: since,
 				}
 				before := members
 				if while == "it runs" {
-					before = &messages.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2, 3: 3}, Since: test.since}
+					before = &topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2, 3: 3}, Since: test.since}
 				}
 				if _, err := system.Spawn(nil, actors.Kind{Name: "parent"}, "parent", func() actor.Actor {
 					return actor.ReceiveFunc(func(ctx actor.Context) {
@@ -230,6 +231,9 @@ func TestGivenUpReplica(t *testing.T) {
 							if pid, err = Spawn(ctx, Options{
 								System: system, Store: store, Broker: 2, Directory: ctx.Self(), RetainEvery: time.Hour,
 								TickEvery: 50 * time.Millisecond, Members: before, Router: seeing(3),
+								FromView: func(*topology.View) (*topology.Members, partition.Config) {
+									return members, partition.Config{}
+								},
 								Partition: partition.Options{
 									Number: 5, Name: kafka.TopicPartition{Topic: "orders"}, RaftID: test.raftID,
 									Founding: []uint64{1, 2, 3}, Tails: partition.NewTails(1 << 20),
@@ -263,7 +267,7 @@ func TestGivenUpReplica(t *testing.T) {
 					until(func() bool { return passed })
 				}
 				after(2 * time.Second)
-				system.Root().Send(pid, members)
+				system.Root().Send(pid, &messages.Look{})
 				after(2 * time.Second)
 				survey := func() {
 					t.Helper()
@@ -292,7 +296,8 @@ func TestGivenUpReplica(t *testing.T) {
 				}
 				if test.givenUp {
 					nodes := map[uint64]kafka.BrokerID{4: 2, 6: 1, 7: 3}
-					system.Root().Send(pid, &messages.Members{Nodes: nodes, Survivor: 4, Since: 2 * since})
+					members = &topology.Members{Nodes: nodes, Survivor: 4, Since: 2 * since}
+					system.Root().Send(pid, &messages.Look{})
 					answer = nil
 					system.Root().Send(pid, &messages.RecoverReplica{Reply: messages.ReplyTo{PID: parent}})
 					until(func() bool { return answer != nil && led != nil })

@@ -27,10 +27,12 @@ type Options struct {
 	Directory *actor.PID     // is told who leads
 	// Coordinator, where not nil, spawns the actor that owns the records of an internal topic's partition, as a child.
 	Coordinator func(parent actor.Context) (*actor.PID, error)
-	// Router shows what has become of the other nodes. The replica looks when it is asked to (messages.Look).
+	// Router shows the cluster. The replica looks when it is asked to (messages.Look).
 	Router *topology.Router
-	// Members says where the other replicas are, and which configuration is wanted. It changes by messages.
-	Members *messages.Members
+	// Members and Partition.Config are what the replica begins with. From then on FromView finds both in a view. Where
+	// FromView is nil, or returns no members, they stay as they are.
+	Members  *topology.Members
+	FromView func(*topology.View) (*topology.Members, partition.Config)
 	// TickEvery is the period of raft's clock, for a partition with several replicas.
 	TickEvery time.Duration
 	// RetainEvery is how often time alone may change something: retention, producers that are silent, memory of an idle
@@ -54,7 +56,7 @@ func Spawn(parent actor.SpawnerContext, o Options) (*actor.PID, error) {
 		o.Snapshots = &Snapshots{}
 	}
 	if o.Members == nil {
-		o.Members = &messages.Members{}
+		o.Members = &topology.Members{}
 	}
 	shared := &o // an incarnation that comes after a panic has the settings of now, not those of the first
 	name := fmt.Sprintf("%v:%d", o.Partition.Name, o.Partition.Number)
@@ -186,33 +188,11 @@ func restore(store partition.Log, o partition.Options) (*partition.Partition, er
 	return partition.Restore(o, held)
 }
 
-// keep takes over what the metadata says about the replica, for the next incarnation too.
-func (r *replica) keep(message any) {
-	switch m := message.(type) {
-	case *messages.Configure:
-		r.o.Partition.Config, r.shared.Partition.Config = m.Config, m.Config
-	case *messages.Members:
-		r.o.Members, r.shared.Members = m, m
-	}
-}
-
 func (r *replica) handle(message any) {
-	r.keep(message)
 	switch m := message.(type) {
 	case *actors.Task:
 		m.Run(r)
 		return
-	case *messages.Members:
-		r.peers.set(m)
-		switch {
-		case r.isGivenUpAndNamed():
-		case r.p != nil && r.isGivenUp():
-			r.giveUp()
-			return
-		case r.givenUp && r.o.Partition.RaftID == 0: // the node was to have none, and is to have one again
-			r.replaceGivenUp()
-			return
-		}
 	case *messages.Look:
 		r.look()
 		return
@@ -301,11 +281,11 @@ func (r *replica) stop() {
 	r.dismiss()
 }
 
-// Failed answers everybody who waits, when the actor has panicked, and who sent the message at which it did. What the
-// parent has told with that message is kept: it does not say so again.
+// Failed answers everybody who waits, when the actor has panicked, and who sent the message at which it did. That may
+// have been a Look, which the parent does not send again.
 func (r *replica) Failed(_ *actors.Panic, message any) {
 	now := r.current()
-	now.keep(message)
+	now.keep(now.o.Router.View())
 	now.dismiss()
 	now.refuse(message)
 }

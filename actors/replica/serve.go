@@ -20,11 +20,6 @@ func (r *replica) serve(message any) {
 		if number, ok := r.tickets.withdraw(m.Reply); ok {
 			r.p.EndFetch(number)
 		}
-	case *messages.Configure:
-		r.p.Configure(m.Config)
-		if len(r.peers.seen.FullDisks()) > 0 { // somebody may have shortened the retention for that
-			r.deleteOld()
-		}
 	case *messages.Step:
 		r.step(m)
 	case *messages.Rest:
@@ -35,9 +30,6 @@ func (r *replica) serve(message any) {
 		r.part(m)
 	case *messages.SnapshotAck:
 		r.acknowledged(m)
-	case *messages.Members:
-		r.p.Want(m.Voters, m.Learners, m.Back)
-		r.setPeers()
 	case *messages.MessagesLost:
 		r.lost(m.Node)
 	case *messages.HandOver:

@@ -7,7 +7,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/actors"
-	"troupe/actors/messages"
 	"troupe/actors/topology"
 	"troupe/partition"
 	"troupe/partition/kafka"
@@ -33,6 +32,11 @@ func seeing(nodes ...kafka.BrokerID) *topology.Router {
 	return r
 }
 
+// showing has the view say something of a replica from now on, whatever else it holds.
+func showing(members *topology.Members, c partition.Config) func(*topology.View) (*topology.Members, partition.Config) {
+	return func(*topology.View) (*topology.Members, partition.Config) { return members, c }
+}
+
 // leading returns a simulation with the only replica of a partition, which leads.
 func leading(t testing.TB) (*actors.Stepper, *replica) {
 	t.Helper()
@@ -53,7 +57,7 @@ func single(st *actors.Stepper, system *actors.System) Options {
 	return Options{
 		System: system, Store: logstoretest.NewMemory(func(sync func()) { st.AfterFunc(time.Millisecond, sync) }),
 		Broker: 1, Router: seeing(2, 3), Directory: actor.NewPID("1", "directory"), RetainEvery: time.Hour,
-		Members: &messages.Members{Nodes: map[uint64]kafka.BrokerID{1: 1}, Voters: []uint64{1}},
+		Members: &topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 1}, Voters: []uint64{1}},
 		Partition: partition.Options{
 			Number: 5, Name: kafka.TopicPartition{Topic: "orders"}, RaftID: 1, Founding: []uint64{1},
 			Tails: partition.NewTails(1 << 20), ElectionTicks: 12, HeartbeatTicks: 2,
