@@ -34,7 +34,7 @@ type pool struct {
 	jobs    chan task
 	done    chan struct{}
 	idle    atomic.Int32
-	idleMax int32
+	idleMax int32 // one for each place: with fewer, each burst of turns would start goroutines anew
 
 	storing, others places
 }
@@ -60,10 +60,10 @@ type task struct {
 }
 
 func newPool() *pool {
-	n := int32(runtime.GOMAXPROCS(0))
-	p := &pool{jobs: make(chan task), done: make(chan struct{}), idleMax: 8 * n}
+	p := &pool{jobs: make(chan task), done: make(chan struct{})}
 	for _, at := range []*places{&p.storing, &p.others} {
-		at.pool, at.busyMax = p, 16*n
+		at.pool, at.busyMax = p, 16*int32(runtime.GOMAXPROCS(0))
+		p.idleMax += at.busyMax
 	}
 	return p
 }
