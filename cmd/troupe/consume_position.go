@@ -48,14 +48,6 @@ func (ps *positions) extend(exists func(partition int32) bool) (added []int32) {
 	return added
 }
 
-func (ps *positions) advance(printed *kgo.Record) {
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
-	if _, ok := ps.next[printed.Partition]; ok { // the group may have taken it away since the poll
-		ps.next[printed.Partition] = printed.Offset + 1
-	}
-}
-
 func (ps *positions) forget(partitions []int32) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
