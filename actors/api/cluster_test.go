@@ -27,7 +27,8 @@ func newClusterBench(t *testing.T, change func(*Options)) *bench {
 		var ids [3]int
 		fmt.Sscanf(replicas, "%d,%d,%d", &ids[0], &ids[1], &ids[2])
 		partitions += fmt.Sprintf(
-			`,{"number":%d,"replicas":[{"broker":%d,"raft":1},{"broker":%d,"raft":2},{"broker":%d,"raft":3}],"founders":3}`, 100+i, ids[0], ids[1], ids[2],
+			`,{"number":%d,"replicas":[{"broker":%d,"raft":1},{"broker":%d,"raft":2},`+
+				`{"broker":%d,"raft":3}],"founders":3}`, 100+i, ids[0], ids[1], ids[2],
 		)
 	}
 	view, err := b.env.Router.View().WithMetadata([]record.KeyValue{

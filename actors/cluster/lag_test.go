@@ -46,7 +46,8 @@ func TestFirstLags(t *testing.T) {
 func TestLagsOfManyNodes(t *testing.T) {
 	const groups = 7 // the number of the groups' partition
 	view := viewOf(t, `{"number":7,"replicas":[{"broker":1,"raft":1},{"broker":2,"raft":2}]},
-		{"number":8,"replicas":[{"broker":1,"raft":1}]},{"number":9,"replicas":[{"broker":2,"raft":1}]},{"number":10,"replicas":[{"broker":3,"raft":1}]},{"number":11,"replicas":[{"broker":3,"raft":1}]}`)
+		{"number":8,"replicas":[{"broker":1,"raft":1}]},{"number":9,"replicas":[{"broker":2,"raft":1}]},
+		{"number":10,"replicas":[{"broker":3,"raft":1}]},{"number":11,"replicas":[{"broker":3,"raft":1}]}`)
 	view = ledBy(ledBy(ledBy(view, groups, 1, []uint64{1, 2}, nil), 9, 2, []uint64{1}, nil), 10, 3, []uint64{1}, nil)
 	end := new(atomic.Int64)
 	end.Store(50)

@@ -43,7 +43,8 @@ func ledBy(
 
 // A partition moves from brokers 1 and 2 (raft ids 1 and 2) to 2 and 3 (2 and 3); broker 4 has a replica that leaves
 // (4).
-const movingRow = `{"number":7,"replicas":[{"broker":3,"raft":3},{"broker":2,"raft":2},{"broker":1,"raft":1}],"adding":[3],"removing":[1],"leaving":[{"broker":4,"raft":4}]}`
+const movingRow = `{"number":7,"replicas":[{"broker":3,"raft":3},{"broker":2,"raft":2},` +
+	`{"broker":1,"raft":1}],"adding":[3],"removing":[1],"leaving":[{"broker":4,"raft":4}]}`
 
 func TestReached(t *testing.T) {
 	for _, test := range []struct {
@@ -71,7 +72,8 @@ func TestReached(t *testing.T) {
 		t.Errorf("a configuration that may not stand: %v", got)
 	}
 	view := ledBy(ledBy(viewOf(t,
-		`{"number":6,"replicas":[{"broker":2,"raft":2},{"broker":1,"raft":1}],"removing":[1]},{"number":8,"replicas":[{"broker":2,"raft":2}]},`+movingRow),
+		`{"number":6,"replicas":[{"broker":2,"raft":2},{"broker":1,"raft":1}],"removing":[1]},`+
+			`{"number":8,"replicas":[{"broker":2,"raft":2}]},`+movingRow),
 		6, 2, []uint64{2}, nil), 8, 2, []uint64{2}, nil)
 	view = ledBy(view, 7, 2, []uint64{2, 3}, nil)
 	if got := fmt.Sprint(reached(view, 2, 10), reached(view, 2, 1)); got != "[{6 [2]} {7 [2 3]}] [{6 [2]}]" {

@@ -21,7 +21,8 @@ import (
 func TestNothingIsDeletedByOldSettings(t *testing.T) {
 	view := func(retentionBytes int, complete bool) *topology.View {
 		t.Helper()
-		view, err := viewOf(t, `{"number":7,"founders":1,"replicas":[{"broker":1,"raft":1}]}`).WithMetadata([]record.KeyValue{{
+		const row = `{"number":7,"founders":1,"replicas":[{"broker":1,"raft":1}]}`
+		view, err := viewOf(t, row).WithMetadata([]record.KeyValue{{
 			Key:   []byte("config/topic/t"),
 			Value: fmt.Appendf(nil, `{"segment.bytes":"1048576","retention.bytes":"%d"}`, retentionBytes),
 		}}, false, 2)

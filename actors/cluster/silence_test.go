@@ -137,7 +137,8 @@ func TestDrainedBrokerIsRelieved(t *testing.T) {
 	rows := `{"number":9,"replicas":[{"broker":1,"raft":1}]}`
 	for i := range 15 {
 		rows += fmt.Sprintf(
-			`,{"number":%d,"replicas":[{"broker":1,"raft":1},{"broker":3,"raft":3},{"broker":4,"raft":4},{"broker":2,"raft":2}]}`, 10+i,
+			`,{"number":%d,"replicas":[{"broker":1,"raft":1},{"broker":3,"raft":3},{"broker":4,"raft":4},`+
+				`{"broker":2,"raft":2}]}`, 10+i,
 		)
 	}
 	view, err := viewOf(t, rows).WithMetadata([]record.KeyValue{
@@ -229,7 +230,8 @@ func TestWhoTakesOverAsksForIt(t *testing.T) {
 // A broker that was drained and unregistered may still lead for a moment. That keeps nobody from taking over from
 // others.
 func TestAnUnregisteredBrokerThatLeads(t *testing.T) {
-	rows := `{"number":9,"replicas":[{"broker":9,"raft":9},{"broker":1,"raft":1}]},{"number":10,"replicas":[{"broker":2,"raft":2},{"broker":1,"raft":1}]}`
+	rows := `{"number":9,"replicas":[{"broker":9,"raft":9},{"broker":1,"raft":1}]},` +
+		`{"number":10,"replicas":[{"broker":2,"raft":2},{"broker":1,"raft":1}]}`
 	view, err := viewOf(t, rows).WithMetadata([]record.KeyValue{
 		{Key: []byte("config/broker/9"), Value: []byte(`{"broker.draining":"true"}`)},
 		{Key: []byte("broker/2"), Value: []byte(`{"store":"b","fenced":true,"host":"two","port":9}`)},

@@ -32,7 +32,9 @@ func TestPartitionsAreAskedAsBefore(t *testing.T) {
 			messages.Ask(partition.Produce{Batch: b, Acks: kafka.AcksAll, Behind: true}, asker)},
 		{
 			10,
-			"000000054600000000000000000000000000000039ffffffff02664adc82000000000000000000000000000100000000000000010000000000000007000000000003000000010e00000001027600", messages.Ask(partition.Produce{Batch: b, Acks: kafka.AcksNone}, messages.ReplyTo{}),
+			"000000054600000000000000000000000000000039ffffffff02664adc82000000000000000000000000000100000000" +
+				"000000010000000000000007000000000003000000010e00000001027600",
+			messages.Ask(partition.Produce{Batch: b, Acks: kafka.AcksNone}, messages.ReplyTo{}),
 		},
 		{11, "0000001012808080010e0c020101013201730501", messages.Ask(partition.Fetch{
 			Offset: 9, MaxBytes: 1 << 20, LeaderEpoch: 7, LastFetchedEpoch: 6, Isolation: kafka.ReadCommitted,

@@ -88,11 +88,16 @@ two replicas, neither written nor read while either node is away:
 	if out.String() != want {
 		t.Errorf("%s\nwant\n%s", out.String(), want)
 	}
-	const wantJSON = `{"cluster_id":"the-cluster","controller":2,"nodes":[{"id":1,"host":"h","port":9091,"rack":"east","state":"live"},{"id":2,"host":"h","port":9092,"state":"live"},` +
+	const wantJSON = `{"cluster_id":"the-cluster","controller":2,"nodes":[{"id":1,"host":"h","port":9091,` +
+		`"rack":"east","state":"live"},{"id":2,"host":"h","port":9092,"state":"live"},` +
 		`{"id":3,"host":"","port":0,"state":"fenced"},{"id":4,"host":"h","port":9094,"state":"live"}],` +
-		`"metadata":{"leader_epoch":7,"high_watermark":40,"voters":[{"node":1,"log_end":41,"lag":1,"last_contact_timestamp":99},{"node":2,"log_end":42,"lag":0,"last_contact_timestamp":100},` +
-		`{"node":3,"log_end":null,"lag":null,"last_contact_timestamp":null},{"node":-1,"log_end":0,"lag":42,"last_contact_timestamp":null}],"observers":[{"node":4,"log_end":30,"lag":12,"last_contact_timestamp":98}]},` +
-		`"partitions":{"total":4,"under_replicated":[{"partition":"t-0","replicas":[1,2,3],"in_sync":[1,2]}],"leaderless":["t-2"],` +
+		`"metadata":{"leader_epoch":7,"high_watermark":40,"voters":[{"node":1,"log_end":41,"lag":1,` +
+		`"last_contact_timestamp":99},{"node":2,"log_end":42,"lag":0,"last_contact_timestamp":100},` +
+		`{"node":3,"log_end":null,"lag":null,"last_contact_timestamp":null},` +
+		`{"node":-1,"log_end":0,"lag":42,"last_contact_timestamp":null}],"observers":[{"node":4,` +
+		`"log_end":30,"lag":12,"last_contact_timestamp":98}]},` +
+		`"partitions":{"total":4,"under_replicated":[{"partition":"t-0","replicas":[1,2,3],"in_sync":[1,2]}],` +
+		`"leaderless":["t-2"],` +
 		`"under_min_insync_replicas":[]},` +
 		`"reassignments":[{"partition":"t-1","replicas":[4,2,1],"adding":[4],"removing":[]}],"two_replicas":["t"]}`
 	if got, err := json.Marshal(s); err != nil || string(got) != wantJSON {

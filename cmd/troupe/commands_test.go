@@ -128,7 +128,8 @@ func TestCommands(t *testing.T) {
 		},
 		{
 			args: "group reset-offsets billing --topic orders --to-earliest --execute --json",
-			want: "{\"executed\":true,\"group\":\"billing\",\"partitions\":[{\"from\":1000,\"partition\":0,\"to\":0,\"topic\":\"orders\"}]}\n",
+			want: "{\"executed\":true,\"group\":\"billing\",\"partitions\":[{\"from\":1000,\"partition\":0," +
+				"\"to\":0,\"topic\":\"orders\"}]}\n",
 		},
 		{
 			args: "group reset-offsets billing --topic orders --to-latest",

@@ -27,7 +27,9 @@ func TestConsumeJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, out, stderr := troupe(t, "", "consume", "orders", "--from-beginning", "-n", "1", "--json", "-b", server.kafka)
-	const want = `{"headers":[{"key":"h","value":"1"},{"key":"h","value":null},{"key":"h","value_base64":"/g=="}],"key":"k","offset":0,"partition":0,"timestamp":1700000000000,"topic":"orders","value_base64":"/wA="}` + "\n"
+	const want = `{"headers":[{"key":"h","value":"1"},{"key":"h","value":null},` +
+		`{"key":"h","value_base64":"/g=="}],"key":"k","offset":0,"partition":0,"timestamp":1700000000000,` +
+		`"topic":"orders","value_base64":"/wA="}` + "\n"
 	if code != exitOK || out != want {
 		t.Errorf("ends with %d, prints %s%s, want %s", code, out, stderr, want)
 	}

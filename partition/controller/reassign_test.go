@@ -274,7 +274,8 @@ func TestRowsOfReassignments(t *testing.T) {
 		}
 	}
 	row(
-		`topic/t [{"number":2,"replicas":[{"broker":2,"raft":2},{"broker":3,"raft":3},{"broker":1,"raft":1}],"founders":1,"next":4,"adding":[2,3],"removing":[1]}]`,
+		`topic/t [{"number":2,"replicas":[{"broker":2,"raft":2},{"broker":3,"raft":3},` +
+			`{"broker":1,"raft":1}],"founders":1,"next":4,"adding":[2,3],"removing":[1]}]`,
 	)
 	grow := kmsg.NewPtrCreatePartitionsRequest()
 	grow.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: "t", Count: 2}}

@@ -64,7 +64,8 @@ func TestRegisterBroker(t *testing.T) {
 			},
 		},
 			[]string{
-				`broker/1 {"store":"a","fenced":true,"raft":1,"level":4,"host":"h","port":9092,"rack":"r","incarnation":"fedcba9876543210"}`,
+				`broker/1 {"store":"a","fenced":true,"raft":1,"level":4,"host":"h","port":9092,"rack":"r",` +
+					`"incarnation":"fedcba9876543210"}`,
 			}},
 		{"nobody before the founder", nil, []step{
 			{
