@@ -16,7 +16,7 @@ import (
 // refused too, or it would be appended in front of that batch when it comes again.
 //
 // The partition remembers what it has refused itself. What was refused elsewhere the producer's session knows, and says
-// with Produce.Behind.
+// with Produce.Behind (actors/api/order.go).
 
 // A refusal is the first batch of a producer that the partition does not know, where it was refused in a way that has
 // clients send it again.

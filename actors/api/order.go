@@ -18,6 +18,8 @@ import (
 //     could be there before them.
 //   - A batch that was sent behind a refused one is marked as such (partition.Produce.Behind). It is appended only
 //     where the partition knows what it follows. That ends when the refused batch, or an earlier one, comes again.
+//
+// This is the session's half of the rule. The partition's half is in partition/order.go.
 type order struct {
 	requests uint64 // Produce requests that have come
 	sending  map[kafka.PartitionNumber]*sending

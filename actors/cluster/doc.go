@@ -44,7 +44,7 @@
 //	membership ──► node        that the data folder is that of a cluster, and what others say that refuse it
 //	replica ──► partitions     GivenUp: it is to go; Forgotten: the disk is an older copy, or its metadata damaged
 //	partitions ──► coordinator   MetadataChanged, which goes on to keys: groups forget offsets in topics that are gone
-//	partitions ──► replica     Look: at the view, which has changed for other nodes or for its partition;
+//	partitions ──► replica     Look: other nodes, or its partition's row or settings, have changed;
 //	                           MessagesLost, HandOver, RecoverReplica
 //	question ──► replica       Question: SurveyReplica, here and on other nodes, or its substitute while it waits to
 //	                           begin; ──► controller: controller.RecoverPartitions
@@ -62,8 +62,9 @@
 //	connection ──► session     session.Arrived, session.Closed; sessions ──► session: that the node drains
 //	all of them ──► who asked  Reply
 //
-// Nobody repeats parts of the view to a replica. Its parent says when to look, and only to the replicas for which
-// something has changed: a node has thousands.
+// A replica reads its members and settings from the view when its parent sends Look. A node has thousands of replicas,
+// so the parent sends Look only to those that a change concerns. The metadata's replica gets one with each view, and
+// every ReviewEvery.
 //
 // An actor on another node is sent to like one here: its PID has the node's id as the address, and a link encodes the
 // message (wire.Codec). What reaches nobody, because the node is not there or too much waits for it, is answered as

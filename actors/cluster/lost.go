@@ -100,7 +100,7 @@ func (p *partitions) replicas() *heldReplicas {
 	add := func(number kafka.PartitionNumber, pid *actor.PID) {
 		if number == kafka.MetadataPartition {
 			name := kafka.TopicPartition{Topic: metadata.MetadataTopic}
-			out.replicas = append(out.replicas, heldReplica{number, name, pid, p.quorum().members(view)})
+			out.replicas = append(out.replicas, heldReplica{number, name, pid, p.metadataMembers().in(view)})
 		} else if _, isWanted := replicaOn(view.Image, number, p.nodeID); isWanted {
 			name, _ := view.Image.NameOf(number)
 			members := topology.MembersOf(view.Image.Partition(name))

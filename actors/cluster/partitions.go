@@ -18,8 +18,8 @@ import (
 	"troupe/partition/logstore"
 )
 
-// partitions is the parent of the replicas. It brings what runs here in line with what the metadata says, and has the
-// replicas look where something has become of other nodes.
+// partitions is the parent of the replicas. It brings what runs here in line with what the metadata says, and sends a
+// replica Look when the view has changed for it.
 type partitions struct {
 	system   *actors.System
 	router   *topology.Router
@@ -44,8 +44,8 @@ type partitions struct {
 	departing bool
 	orphans   []kafka.PartitionNumber
 	seen      topology.Nodes // at which the replicas were last asked to look
-	followed  *topology.View // with which they were last brought in line; nil while the view allows none
-	// untold are the internal partitions whose coordinators here have not heard of its image. reconcile names them
+	followed  *topology.View // of the last reconcile; nil if that was Damaged, or lacked this data folder
+	// untold are the internal partitions whose coordinators here have not heard of followed.Image. reconcile names them
 	// all, and tellCoordinators takes out those that the view has led here.
 	untold    []kafka.PartitionNumber
 	began     time.Time
@@ -101,7 +101,7 @@ func (p *partitions) Receive(ctx actor.Context) {
 		m.Run(p)
 	case *viewChanged:
 		p.notifyReplicas(ctx)
-		p.look(ctx, kafka.MetadataPartition)
+		p.sendLook(ctx, kafka.MetadataPartition)
 		if v := p.router.View(); p.followed == nil || v.Image != p.followed.Image || v.Damaged || p.departing {
 			p.reconcile(ctx)
 		} else {
@@ -158,7 +158,7 @@ func (p *partitions) started(ctx actor.Context) {
 
 // review has the metadata's replica look once more at who should vote.
 func (p *partitions) review(ctx actor.Context) {
-	p.look(ctx, kafka.MetadataPartition)
+	p.sendLook(ctx, kafka.MetadataPartition)
 	p.after(ReviewEvery, func() { p.review(ctx) })
 }
 
@@ -189,8 +189,8 @@ func (p *partitions) list(then func([]kafka.PartitionNumber)) {
 	})
 }
 
-// notifyReplicas sends Look to the replicas for which the view has changed since the last time: what has become of
-// other nodes concerns all of them, and one that is out of service its partition.
+// notifyReplicas sends Look for changes of View.Nodes; reconcile does so for those of the metadata. What has become of
+// other nodes concerns all replicas, and a replica that is out of service those of its partition.
 func (p *partitions) notifyReplicas(ctx actor.Context) {
 	was, view := p.seen, p.router.View()
 	p.seen = view.Nodes
@@ -205,7 +205,7 @@ func (p *partitions) notifyReplicas(ctx actor.Context) {
 	}
 	for _, number := range slices.Sorted(maps.Keys(p.running)) {
 		if !slices.Equal(failed[number], now[number]) {
-			p.look(ctx, number)
+			p.sendLook(ctx, number)
 		}
 	}
 }
@@ -217,16 +217,15 @@ func (p *partitions) all(ctx actor.Context, message any) {
 	}
 }
 
-// reconcile starts and stops replicas, and has the others and the machines here look at the metadata. Before the view
-// is complete it starts those that the store holds something of, no new ones: what the metadata says may be of a time
-// before the partition was deleted, here and on other nodes, and they would found it anew. For the same reason they
-// delete nothing by retention until then.
+// reconcile starts and stops replicas, sends Look to those whose rows have changed, and tells the coordinators. Before
+// the view is complete it starts only replicas that the store holds something of: what the metadata says may be of a
+// time before the partition was deleted, here and on other nodes, and they would found it anew.
 func (p *partitions) reconcile(ctx actor.Context) {
 	view := p.router.View()
 	folder, hasChanged := p.identity(), changesBetween(p.followed, view, p.nodeID)
 	p.followed, p.untold = nil, nil
 	if folder.Replica != 0 && p.running[kafka.MetadataPartition] == nil {
-		p.start(ctx, p.template.metadataReplica(folder.ClusterID, p.quorum()))
+		p.start(ctx, p.template.metadataReplica(folder.ClusterID, p.metadataMembers()))
 	}
 	if view.Damaged || !isRegistered(view, p.nodeID, folder.StoreID) {
 		return
@@ -234,7 +233,7 @@ func (p *partitions) reconcile(ctx actor.Context) {
 	p.followed = view
 	for _, number := range slices.Sorted(maps.Keys(p.running)) {
 		if hasChanged(number) {
-			p.look(ctx, number)
+			p.sendLook(ctx, number)
 		}
 	}
 	wanted := partitionsOf(view.Image, p.nodeID)
@@ -313,13 +312,12 @@ func (p *partitions) stopOthers(ctx actor.Context, wanted map[kafka.PartitionNum
 	}
 }
 
-// quorum finds the members of the metadata for the replica here.
-func (p *partitions) quorum() quorum {
-	return quorum{now: p.system.Now, began: p.began, nodeID: p.nodeID, raftID: p.identity().Replica}
+func (p *partitions) metadataMembers() metadataMembers {
+	return metadataMembers{now: p.system.Now, began: p.began, nodeID: p.nodeID, raftID: p.identity().Replica}
 }
 
-// look has a replica look at the view, if it runs.
-func (p *partitions) look(ctx actor.Context, number kafka.PartitionNumber) {
+// sendLook has a replica look at the view, if it runs.
+func (p *partitions) sendLook(ctx actor.Context, number kafka.PartitionNumber) {
 	if r := p.running[number]; r != nil && !r.ended {
 		ctx.Send(r.pid, &messages.Look{})
 	}

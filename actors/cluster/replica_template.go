@@ -68,13 +68,13 @@ func newReplicaTemplate(
 	}
 }
 
-// partitionConfig is what a topic's settings come to for its partitions.
-func (t *replicaTemplate) partitionConfig(view *topology.View, w wantedPartition) partition.Config {
-	if w.internal {
+// partitionConfig is what a topic's settings come to for its partitions. changesBetween must compare all that it reads.
+func (t *replicaTemplate) partitionConfig(view *topology.View, topic *metadata.Topic) partition.Config {
+	if topic.Internal {
 		return t.machineConfig
 	}
 	s := t.settings
-	c := view.Image.TopicConfig(w.name.Topic, s.nodeID, s.start.Static())
+	c := view.Image.TopicConfig(topic.Name, s.nodeID, s.start.Static())
 	if !view.Complete { // retention may have been made longer since
 		c.RetentionBytes, c.RetentionMillis = -1, -1
 	}
@@ -89,18 +89,19 @@ func (t *replicaTemplate) partitionConfig(view *topology.View, w wantedPartition
 
 // replicaOf is the replica of a topic's partition, which a view has on this node.
 func (t *replicaTemplate) replicaOf(view *topology.View, w wantedPartition) replica.Options {
-	o, number, store := t.common, w.row.Number, view.Image.Broker(t.common.Broker).StoreID
+	// The function below must not hold w: its row would keep all rows of the topic, as they are now.
+	name, number, store := w.name, w.row.Number, view.Image.Broker(t.common.Broker).StoreID
+	o := t.common
 	p := &o.Partition
-	p.Number, p.Name, p.RaftID, p.Founding = number, w.name, w.raftID, w.row.Founding()
-	// A later view may be Damaged. Its image is not older than this one all the same (View.Upto).
-	o.FromView = func(view *topology.View) (*topology.Members, partition.Config) {
-		row := view.Image.Partition(w.name)
+	p.Number, p.Name, p.RaftID, p.Founding = number, name, w.raftID, w.row.Founding()
+	o.MembersAndConfig = func(view *topology.View) (*topology.Members, partition.Config) {
+		row := view.Image.Partition(name)
 		if row == nil || row.Number != number || !isRegistered(view, t.common.Broker, store) {
 			return nil, partition.Config{}
 		}
-		return topology.MembersOf(row), t.partitionConfig(view, w)
+		return topology.MembersOf(row), t.partitionConfig(view, view.Image.Topic(name.Topic))
 	}
-	o.Members, p.Config = o.FromView(view)
+	o.Members, p.Config = o.MembersAndConfig(view)
 	i := slices.Index(coordinator.Topics(t.machines), w.name.Topic)
 	if i < 0 {
 		return o
@@ -113,15 +114,15 @@ func (t *replicaTemplate) replicaOf(view *topology.View, w wantedPartition) repl
 }
 
 // metadataReplica is the replica of the cluster's metadata, which is there before there is any metadata.
-func (t *replicaTemplate) metadataReplica(cluster string, q quorum) replica.Options {
+func (t *replicaTemplate) metadataReplica(cluster string, members metadataMembers) replica.Options {
 	o := t.common
 	p := &o.Partition
 	p.Number, p.Name = kafka.MetadataPartition, kafka.TopicPartition{Topic: metadata.MetadataTopic}
-	p.RaftID, p.Founding = q.raftID, []uint64{metadata.FounderRaftID}
-	o.FromView = func(view *topology.View) (*topology.Members, partition.Config) {
-		return q.members(view), t.machineConfig
+	p.RaftID, p.Founding = members.raftID, []uint64{metadata.FounderRaftID}
+	o.MembersAndConfig = func(view *topology.View) (*topology.Members, partition.Config) {
+		return members.in(view), t.machineConfig
 	}
-	o.Members, p.Config = o.FromView(o.Router.View())
+	o.Members, p.Config = o.MembersAndConfig(o.Router.View())
 	options := t.controller
 	options.ClusterID = cluster
 	return t.coordinated(o, coordinator.Options{

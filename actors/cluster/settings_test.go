@@ -33,7 +33,7 @@ func TestDynamicSettingsAreReadLive(t *testing.T) {
 		s.router.Set(view)
 		connections, perHost := s.connectionLimits()
 		template := &replicaTemplate{settings: s}
-		return fmt.Sprint(template.partitionConfig(view, wantedPartition{}),
+		return fmt.Sprint(template.partitionConfig(view, &metadata.Topic{}),
 			image.TopicConfig("", 1, settings.Static()), connections, perHost, image.Draining(1))
 	}
 	for _, p := range config.BrokerProperties() {

@@ -28,8 +28,8 @@ func replicaOn(
 	return image.Partition(name).ReplicaOn(broker)
 }
 
-// isRegistered tells whether the controller has registered a node with a data folder. Until then the replicas that the
-// metadata names are those of another folder.
+// isRegistered tells whether the metadata has a broker with this store id. Until it does, the replicas that it names
+// are those of another data folder.
 func isRegistered(view *topology.View, broker kafka.BrokerID, store string) bool {
 	b := view.Image.Broker(broker)
 	return b != nil && b.StoreID == store
@@ -52,7 +52,7 @@ func partitionsOf(image *metadata.Image, broker kafka.BrokerID) map[kafka.Partit
 }
 
 // changesBetween returns a function that tells whether a broker's replica of a partition may find other members or
-// settings in a view than in an earlier one. That one is nil where it is not known.
+// settings in a view than in an earlier one. If was is nil, every partition counts as changed.
 func changesBetween(was, now *topology.View, broker kafka.BrokerID) func(kafka.PartitionNumber) bool {
 	// Images share what has not changed, so most comparisons end at the first pointer.
 	all := was == nil || was.Complete != now.Complete ||

@@ -77,7 +77,7 @@ func TestWhatAReplicaFindsInAView(t *testing.T) {
 	system := actors.NewSystem(actors.Options{Stepper: actors.NewStepper(1, time.Now())})
 	view := viewOf(t, `{"number":7,"replicas":[{"broker":1,"raft":1}]}`)
 	o := templateOf(t, system, nil, topology.NewRouter()).replicaOf(view, partitionsOf(view.Image, 1)[7])
-	if m, _ := o.FromView(viewOf(t, `{"number":7,"replicas":[{"broker":2,"raft":2}]}`)); m == nil || m.Nodes[2] != 2 {
+	if m, _ := o.MembersAndConfig(viewOf(t, `{"number":7,"replicas":[{"broker":2,"raft":2}]}`)); m == nil || m.Nodes[2] != 2 {
 		t.Errorf("after a reassignment it finds %+v", m)
 	}
 	for name, later := range map[string]*topology.View{
@@ -85,7 +85,7 @@ func TestWhatAReplicaFindsInAView(t *testing.T) {
 		"the topic is deleted":    topology.NewRouter().View(),
 		"another folder":          after(t, view, "broker/1", `{"store":"another"}`),
 	} {
-		if m, _ := o.FromView(later); m != nil {
+		if m, _ := o.MembersAndConfig(later); m != nil {
 			t.Errorf("%s: it finds %+v", name, m)
 		}
 	}

@@ -102,8 +102,8 @@ type (
 // DiskFull tells the directory whether the disk of its node is full.
 type DiskFull struct{ Full bool }
 
-// Look asks a replica to look at the cluster once more (topology.View): which nodes are there, whose disks are full,
-// and its partition's members, settings and replicas that are out of service.
+// Look asks a replica to read the view again (topology.View): live nodes, full disks, and its partition's members,
+// settings and replicas that are out of service.
 type Look struct{}
 
 // NodesUp tells the directory which of the other nodes are there, no others: something may have been lost that was said

@@ -35,7 +35,7 @@ func TestAppendTimeOfAClockThatIsBehind(t *testing.T) {
 	}
 	c := r.o.Partition.Config
 	c.LogAppendTime = true
-	r.o.FromView = showing(r.o.Members, c)
+	r.o.MembersAndConfig = showing(r.o.Members, c)
 	r.o.System.Root().Send(r.self, &messages.Look{})
 	right := st.Now().Add(month).UnixMilli()
 	r.o.System.Root().Send(r.self, messages.Ask(

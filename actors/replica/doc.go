@@ -14,6 +14,9 @@
 // no part in the rest, unless they are gone by the time at which the store is read. A session on another node sends
 // messages.ReadCold to the replica, which hands it to the Reader.
 //
+// A replica reads its members, its settings and the state of other nodes from the view, when its parent sends Look
+// (look.go).
+//
 // A replica that panics is made again from its log. Waiting clients are told to try again: whether a write
 // survived is known only after the log is read. Store.Load waits for everything that was handed in before, and what the
 // store reports to the old incarnation is not for the new one.

@@ -11,7 +11,7 @@ import (
 func (r *replica) look() {
 	view, members, config := r.o.Router.View(), r.o.Members, r.o.Partition.Config
 	r.followNodes(view.Nodes)
-	r.keep(view)
+	r.readView(view)
 	if r.o.Partition.Config != config {
 		r.followConfig()
 	}
@@ -20,12 +20,12 @@ func (r *replica) look() {
 	}
 }
 
-// keep notes the partition's members and settings, for the next incarnation too.
-func (r *replica) keep(view *topology.View) {
-	if r.o.FromView == nil {
+// readView notes the partition's members and settings, for the next incarnation too.
+func (r *replica) readView(view *topology.View) {
+	if r.o.MembersAndConfig == nil {
 		return
 	}
-	if members, config := r.o.FromView(view); members != nil {
+	if members, config := r.o.MembersAndConfig(view); members != nil {
 		r.o.Members, r.o.Partition.Config = members, config
 		r.shared.Members, r.shared.Partition.Config = members, config
 	}
@@ -78,6 +78,6 @@ func (r *replica) followMembers() {
 	case r.givenUp && r.o.Partition.RaftID == 0: // the node was to have none, and is to have one again
 		r.replaceGivenUp()
 	case r.p != nil && r.takesPart():
-		r.setMembers()
+		r.wantMembers()
 	}
 }

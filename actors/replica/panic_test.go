@@ -26,7 +26,7 @@ func TestLookWhilePanicking(t *testing.T) {
 	config := o.Partition.Config
 	config.RetentionMillis = 7
 	members := &topology.Members{Nodes: map[uint64]kafka.BrokerID{1: 1, 2: 2}, Voters: []uint64{1}}
-	o.FromView = showing(members, config)
+	o.MembersAndConfig = showing(members, config)
 	var now *replica
 	pid, err := system.Spawn(nil, kind, "replica", func() actor.Actor {
 		incarnations++

@@ -43,7 +43,7 @@ const (
 
 // join has a replica that was loaded take part.
 func (r *replica) join() {
-	r.setMembers()
+	r.wantMembers()
 	founding := r.o.Partition.Founding
 	switch {
 	case len(founding) == 1 && founding[0] == r.o.Partition.RaftID && !r.peers.areOthers():
@@ -73,8 +73,8 @@ func (r *replica) stopAwaiting() {
 	}
 }
 
-// setMembers tells the partition which configuration is wanted.
-func (r *replica) setMembers() {
+// wantMembers tells the partition which configuration is wanted.
+func (r *replica) wantMembers() {
 	m := r.o.Members
 	r.p.Want(m.Voters, m.Learners, m.Back)
 	r.setPeers()

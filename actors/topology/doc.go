@@ -1,6 +1,6 @@
 // Package topology is the cluster as one node knows it: what the metadata says, who leads what, which nodes are there,
-// whose disks are full, and which replicas are out of service. From that it says who may lead a partition, who takes
-// over, and what clients are told meanwhile.
+// whose disks are full, and which replicas are out of service. From that it says which members a partition should have,
+// who may lead it, who takes over, and what clients are told meanwhile.
 //
 //	rows of the metadata's log, Leaders of other nodes, links ──► directory ──► View ──► Router ◄── all others
 //

@@ -25,7 +25,8 @@ type View struct {
 	// Loaded says that the image has all that this node's data folder knew to be committed when the node began.
 	Loaded bool
 	// Damaged says that this node's replica of the metadata is incomplete (partition.Stored). The image may be older
-	// than one by which the node has acted before, so no replica may be started, given up or deleted by it.
+	// than one by which an earlier process of the node has acted, so no replica may be started or deleted by it. A
+	// replica that runs may go by it: an earlier view has started that one, and Upto only grows.
 	Damaged bool
 	// Complete says that the image has once had all that was committed before this node came. What an incomplete one
 	// lacks may exist.
@@ -37,8 +38,8 @@ type View struct {
 	uptos    map[kafka.BrokerID]kafka.Offset     // how far the views of other nodes are
 }
 
-// Nodes are what has become of the nodes of a cluster, as a view has it. An actor that compares two moments keeps these
-// of the earlier one: its view would keep all of the metadata of that time.
+// Nodes are what has become of the nodes of a cluster, as a view has it. A replica keeps these of its last look: it may
+// look again only days later, and its view would keep all of the metadata of that time.
 type Nodes struct {
 	// live are the other nodes that are there. Each has a number, which is another one when it has come back.
 	live         map[kafka.BrokerID]uint64

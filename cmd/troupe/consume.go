@@ -163,19 +163,19 @@ func (q *consuming) poll(ctx context.Context, client *kgo.Client, records int, w
 		defer silence.Stop()
 		defer q.onceAssigned(func() { silence.Reset(wait) })()
 	}
-	for unknownTimes := 0; ; {
+	for unknownPolls := 0; ; {
 		fetches = client.PollRecords(ctx, records)
 		if fetches.NumRecords() == 0 {
 			client.AllowRebalance()
 		}
 		if slices.ContainsFunc(fetches.Errors(), isOfUnknownTopic) {
-			unknownTimes++
+			unknownPolls++
 		}
 		isNews := func(e kgo.FetchError) bool { return !isAskedAgain(e) }
 		switch {
 		case fetches.NumRecords() > 0 || ctx.Err() != nil || slices.ContainsFunc(fetches.Errors(), isNews):
 			return fetches, ctx.Err() != nil && fetches.NumRecords() == 0
-		case unknownTimes > unknownMax:
+		case unknownPolls > unknownMax:
 			return kgo.NewErrFetch(errDeleted), false
 		}
 		select { // the client makes no pause after errors that it hands out
@@ -269,7 +269,7 @@ func (b *broker) consume(ctx context.Context, client *kgo.Client, q *consuming) 
 			if err := b.printRecord(out, r, q); err != nil {
 				return err
 			}
-			q.positions.set(r.Partition, r.Offset+1) // no rebalance takes it away before the commit
+			q.positions.set(r.Partition, r.Offset+1) // still ours: a rebalance waits for the commit
 			left--
 		}
 		if err := out.Flush(); err != nil {
