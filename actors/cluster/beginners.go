@@ -65,7 +65,7 @@ func (p *partitions) letBegin(ctx actor.Context) {
 			}
 			room--
 			b.since[w.row.Number] = now
-			p.start(ctx, p.template.replicaOf(p.followed, w))
+			p.start(ctx, p.template.replicaOf(w))
 			p.dismissSubstitute(w.row.Number)
 			return true
 		})

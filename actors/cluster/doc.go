@@ -62,9 +62,9 @@
 //	connection ──► session     session.Arrived, session.Closed; sessions ──► session: that the node drains
 //	all of them ──► who asked  Reply
 //
-// A replica reads its members and settings from the view when its parent sends Look. A node has thousands of replicas,
-// so the parent sends Look only to those that a change concerns. The metadata's replica gets one with each view, and
-// every ReviewEvery.
+// A replica reads its members and settings from the view that its parent follows, when that sends Look. A node has
+// thousands of replicas, so the parent sends Look only to those that a change concerns. The metadata's replica gets one
+// with each view, and every ReviewEvery.
 //
 // An actor on another node is sent to like one here: its PID has the node's id as the address, and a link encodes the
 // message (wire.Codec). What reaches nobody, because the node is not there or too much waits for it, is answered as

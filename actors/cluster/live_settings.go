@@ -12,6 +12,7 @@ import (
 	"troupe/actors/topology"
 	"troupe/partition/config"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // liveSettings are the settings of a broker that can be altered while it runs: those of its start, below what the
@@ -25,10 +26,13 @@ type liveSettings struct {
 	unreadable sync.Map // NAME=VALUE of those that the log has a line about
 }
 
-// number returns a setting that is a number, as it is now. A value that the metadata holds and that can't be read, such
+// number returns a setting that is a number, as it is now.
+func (s *liveSettings) number(name string) int { return s.numberIn(s.router.View().Image, name) }
+
+// numberIn returns such a setting as an image has it. A value that the metadata holds and that can't be read, such
 // as an earlier version may have taken, is passed over for that of the node's start.
-func (s *liveSettings) number(name string) int {
-	l := s.router.View().Image.BrokerConfig(s.nodeID, nil)
+func (s *liveSettings) numberIn(image *metadata.Image, name string) int {
+	l := image.BrokerConfig(s.nodeID, nil)
 	if value := cmp.Or(l.Broker[name], l.DefaultBroker[name]); value != "" {
 		n, err := strconv.Atoi(strings.TrimSpace(value))
 		if err == nil {

@@ -16,6 +16,7 @@ import (
 	"troupe/partition"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore"
+	"troupe/partition/metadata"
 )
 
 // partitions is the parent of the replicas. It brings what runs here in line with what the metadata says, and sends a
@@ -43,9 +44,9 @@ type partitions struct {
 	// on. orphans are partitions of which the store holds such a replica, and none runs.
 	departing bool
 	orphans   []kafka.PartitionNumber
-	seen      topology.Nodes // at which the replicas were last asked to look
-	followed  *topology.View // of the last reconcile; nil if that was Damaged, or lacked this data folder
-	// untold are the internal partitions whose coordinators here have not heard of followed.Image. reconcile names them
+	seen      topology.Nodes  // at which the replicas were last asked to look
+	followed  *metadata.Image // of the last reconcile; nil if its view was Damaged, or lacked this data folder
+	// untold are the internal partitions whose coordinators here have not heard of that image. reconcile names them
 	// all, and tellCoordinators takes out those that the view has led here.
 	untold    []kafka.PartitionNumber
 	began     time.Time
@@ -102,7 +103,7 @@ func (p *partitions) Receive(ctx actor.Context) {
 	case *viewChanged:
 		p.notifyReplicas(ctx)
 		p.sendLook(ctx, kafka.MetadataPartition)
-		if v := p.router.View(); p.followed == nil || v.Image != p.followed.Image || v.Damaged || p.departing {
+		if v := p.router.View(); v.Image != p.followed || v.Damaged || p.departing {
 			p.reconcile(ctx)
 		} else {
 			p.letBegin(ctx)
@@ -221,16 +222,17 @@ func (p *partitions) all(ctx actor.Context, message any) {
 // the view is complete it starts only replicas that the store holds something of: what the metadata says may be of a
 // time before the partition was deleted, here and on other nodes, and they would found it anew.
 func (p *partitions) reconcile(ctx actor.Context) {
-	view := p.router.View()
-	folder, hasChanged := p.identity(), changesBetween(p.followed, view, p.nodeID)
+	view, folder := p.router.View(), p.identity()
 	p.followed, p.untold = nil, nil
 	if folder.Replica != 0 && p.running[kafka.MetadataPartition] == nil {
 		p.start(ctx, p.template.metadataReplica(folder.ClusterID, p.metadataMembers()))
 	}
-	if view.Damaged || !isRegistered(view, p.nodeID, folder.StoreID) {
+	// Until the controller has registered this folder, the replicas that the metadata names are those of another one.
+	if me := view.Image.Broker(p.nodeID); view.Damaged || me == nil || me.StoreID != folder.StoreID {
 		return
 	}
-	p.followed = view
+	p.followed = view.Image
+	hasChanged := changesBetween(p.template.followed.Swap(view), view, p.nodeID)
 	for _, number := range slices.Sorted(maps.Keys(p.running)) {
 		if hasChanged(number) {
 			p.sendLook(ctx, number)
@@ -254,7 +256,7 @@ func (p *partitions) reconcile(ctx actor.Context) {
 		case len(w.row.All()) > 1:
 			due = append(due, w)
 		default:
-			p.start(ctx, p.template.replicaOf(view, w))
+			p.start(ctx, p.template.replicaOf(w))
 		}
 	}
 	p.tellCoordinators(ctx)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"maps"
 	"testing"
 	"time"
@@ -117,7 +118,8 @@ func TestReplicaThatCannotStart(t *testing.T) {
 				running: map[kafka.PartitionNumber]*running{},
 			}
 			view := viewOf(t, `{"number":5,"replicas":[{"broker":1,"raft":1}]}`)
-			o := template.replicaOf(view, partitionsOf(view.Image, 1)[5])
+			template.followed.Store(view)
+			o := template.replicaOf(partitionsOf(view.Image, 1)[5])
 			if _, err := system.Spawn(ctx, actors.Kind{Name: "squatter"}, "t-0:5",
 				func() actor.Actor { return actor.ReceiveFunc(func(actor.Context) {}) }); err != nil {
 				t.Error(err)
@@ -129,4 +131,48 @@ func TestReplicaThatCannotStart(t *testing.T) {
 		t.Errorf("the directory was told of %+v", led)
 	}
 	st.Kill(system)
+}
+
+// A replica does not go by a view that its parent does not follow, also when it looks because a node has come.
+func TestViewsThatGiveUpNoReplica(t *testing.T) {
+	const recovered = `{"partitions":[{"number":%d,"survivor":2,"since":50001,
+		"replicas":[{"broker":1,"raft":3},{"broker":2,"raft":2}]}]}`
+	for _, test := range []struct {
+		name      string
+		number    int
+		store     string
+		isDamaged bool
+		want      uint64 // its raft id
+	}{
+		{"one that does", 7, "a", false, 0},
+		{"a damaged one", 7, "a", true, 1},
+		{"one for another data folder", 7, "another", false, 1},
+		{"one with a later topic of its name", 8, "a", false, 1},
+	} {
+		st, p, parent := startPartitions(t, `{"number":7,"replicas":[{"broker":1,"raft":1},{"broker":2,"raft":2}]}`)
+		n := retaining(t, st, p, parent)
+		r := p.running[7]
+		view := after(t, p.router.View(), "topic/t", fmt.Sprintf(recovered, test.number))
+		view = after(t, view, "broker/1", fmt.Sprintf(`{"store":%q}`, test.store))
+		p.router.Set(view.WithDamaged(test.isDamaged, view.Upto).WithNodeUp(3))
+		p.system.Root().Send(parent, &viewChanged{})
+		if n.pass(time.Second); r.raftID != test.want {
+			t.Errorf("%s: the replica has raft id %d, want %d", test.name, r.raftID, test.want)
+		}
+	}
+}
+
+// Time alone may change who should vote on the metadata, so its replica looks though the view stays as it is.
+func TestMetadataReplicaLooksByTheClock(t *testing.T) {
+	st, p, parent := startPartitions(t, `{"number":7,"replicas":[{"broker":2,"raft":1}]}`)
+	n, looks := retaining(t, st, p, parent), 0
+	p.running[kafka.MetadataPartition] = &running{pid: spawn(t, p.system, "metadata",
+		actor.ReceiveFunc(func(ctx actor.Context) {
+			if _, ok := ctx.Message().(*messages.Look); ok {
+				looks++
+			}
+		}))}
+	if n.pass(3 * ReviewEvery); looks < 2 {
+		t.Errorf("it has looked %d times", looks)
+	}
 }

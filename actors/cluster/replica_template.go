@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -27,6 +28,10 @@ type replicaTemplate struct {
 	// machineSnapshotBytes or snapshotRecords.
 	machineConfig   partition.Config
 	snapshotRecords int
+	// followed is the view in which replicas find their members and settings; reconcile sets it. It is not the router's
+	// newest one. The parent sends Look where two views that it has seen differ. A replica that read one in between
+	// would be left with a setting that was taken back.
+	followed atomic.Pointer[topology.View]
 }
 
 const (
@@ -83,25 +88,25 @@ func (t *replicaTemplate) partitionConfig(view *topology.View, topic *metadata.T
 		RetentionBytes: c.RetentionBytes, RetentionMillis: c.RetentionMillis,
 		MinInsyncReplicas: c.MinInsyncReplicas, LogAppendTime: c.LogAppendTime,
 		ReplicaLagTimeMax: s.start.Millis("replica.lag.time.max.ms"),
-		ProducerExpiry:    time.Duration(s.number("producer.id.expiration.ms")) * time.Millisecond,
+		ProducerExpiry:    time.Duration(s.numberIn(view.Image, "producer.id.expiration.ms")) * time.Millisecond,
 	}
 }
 
-// replicaOf is the replica of a topic's partition, which a view has on this node.
-func (t *replicaTemplate) replicaOf(view *topology.View, w wantedPartition) replica.Options {
+// replicaOf is the replica of a topic's partition, which the followed view has on this node.
+func (t *replicaTemplate) replicaOf(w wantedPartition) replica.Options {
 	// The function below must not hold w: its row would keep all rows of the topic, as they are now.
-	name, number, store := w.name, w.row.Number, view.Image.Broker(t.common.Broker).StoreID
-	o := t.common
+	o, name, number := t.common, w.name, w.row.Number
 	p := &o.Partition
 	p.Number, p.Name, p.RaftID, p.Founding = number, name, w.raftID, w.row.Founding()
-	o.MembersAndConfig = func(view *topology.View) (*topology.Members, partition.Config) {
+	o.MembersAndConfig = func() (*topology.Members, partition.Config) {
+		view := t.followed.Load()
 		row := view.Image.Partition(name)
-		if row == nil || row.Number != number || !isRegistered(view, t.common.Broker, store) {
+		if row == nil || row.Number != number { // the topic is deleted
 			return nil, partition.Config{}
 		}
 		return topology.MembersOf(row), t.partitionConfig(view, view.Image.Topic(name.Topic))
 	}
-	o.Members, p.Config = o.MembersAndConfig(view)
+	o.Members, p.Config = o.MembersAndConfig()
 	i := slices.Index(coordinator.Topics(t.machines), w.name.Topic)
 	if i < 0 {
 		return o
@@ -119,10 +124,10 @@ func (t *replicaTemplate) metadataReplica(cluster string, members metadataMember
 	p := &o.Partition
 	p.Number, p.Name = kafka.MetadataPartition, kafka.TopicPartition{Topic: metadata.MetadataTopic}
 	p.RaftID, p.Founding = members.raftID, []uint64{metadata.FounderRaftID}
-	o.MembersAndConfig = func(view *topology.View) (*topology.Members, partition.Config) {
-		return members.in(view), t.machineConfig
+	o.MembersAndConfig = func() (*topology.Members, partition.Config) {
+		return members.in(t.common.Router.View()), t.machineConfig // it gets a Look for each view
 	}
-	o.Members, p.Config = o.MembersAndConfig(o.Router.View())
+	o.Members, p.Config = o.MembersAndConfig()
 	options := t.controller
 	options.ClusterID = cluster
 	return t.coordinated(o, coordinator.Options{

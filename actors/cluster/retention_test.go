@@ -73,9 +73,13 @@ type retainingNode struct {
 
 func startRetaining(t *testing.T, store partition.Store, view *topology.View) *retainingNode {
 	t.Helper()
-	n := &retainingNode{t: t}
-	n.st, n.p, n.parent = startPartitionsOn(t, store, view)
-	n.system = n.p.system
+	st, p, parent := startPartitionsOn(t, store, view)
+	return retaining(t, st, p, parent)
+}
+
+func retaining(t *testing.T, st *actors.Stepper, p *partitions, parent *actor.PID) *retainingNode {
+	t.Helper()
+	n := &retainingNode{t: t, st: st, system: p.system, p: p, parent: parent}
 	n.client = spawn(t, n.system, "client", actor.ReceiveFunc(func(ctx actor.Context) {
 		if m, ok := ctx.Message().(*messages.Reply); ok {
 			n.answer = m
@@ -120,4 +124,27 @@ func (n *retainingNode) logStart() kafka.Offset {
 	return n.ask(func(to messages.ReplyTo) any {
 		return messages.Ask(partition.ListOffsets{Timestamp: -2, LeaderEpoch: kafka.NoEpoch}, to)
 	}).(*partition.ListedOffset).Offset
+}
+
+// A setting is altered and taken back while the parent of the replicas is busy, so that it sees no change and sends no
+// Look. A replica that looks in between, for another reason, must not be left with the setting that was taken back.
+func TestSettingThatIsTakenBack(t *testing.T) {
+	st, p, parent := startPartitions(t, `{"number":7,"replicas":[{"broker":1,"raft":1}]}`)
+	n := retaining(t, st, p, parent)
+	n.system.Clocks().SetPeers([]string{}) // it has no other clock to wait for
+	retain := func(millis string) {
+		p.router.Set(after(t, p.router.View(), "config/topic/t", `{"retention.ms":"`+millis+`"}`))
+	}
+	retain("-1")
+	n.system.Root().Send(parent, &viewChanged{})
+	n.pass(time.Minute)
+
+	retain("1000")
+	n.system.Root().Send(p.running[7].pid, &messages.Look{})
+	n.append(1)
+	retain("-1")
+	n.system.Root().Send(parent, &viewChanged{})
+	if n.pass(retained); n.logStart() != 0 {
+		t.Error("records are deleted that are to be kept for ever")
+	}
 }

@@ -28,13 +28,6 @@ func replicaOn(
 	return image.Partition(name).ReplicaOn(broker)
 }
 
-// isRegistered tells whether the metadata has a broker with this store id. Until it does, the replicas that it names
-// are those of another data folder.
-func isRegistered(view *topology.View, broker kafka.BrokerID, store string) bool {
-	b := view.Image.Broker(broker)
-	return b != nil && b.StoreID == store
-}
-
 func partitionsOf(image *metadata.Image, broker kafka.BrokerID) map[kafka.PartitionNumber]wantedPartition {
 	out := map[kafka.PartitionNumber]wantedPartition{}
 	for _, t := range image.Topics() {

@@ -3,9 +3,7 @@ package cluster
 import (
 	"fmt"
 	"testing"
-	"time"
 
-	"troupe/actors"
 	"troupe/actors/topology"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
@@ -68,25 +66,6 @@ func TestChangesBetween(t *testing.T) {
 	} {
 		if has := changesBetween(test.was, test.now, 1); fmt.Sprint(has(7), has(8)) != test.want {
 			t.Errorf("%s: %t %t, want %s", test.name, has(7), has(8), test.want)
-		}
-	}
-}
-
-// A replica does not go by the row of a later topic of its name, nor by rows that are meant for another data folder.
-func TestWhatAReplicaFindsInAView(t *testing.T) {
-	system := actors.NewSystem(actors.Options{Stepper: actors.NewStepper(1, time.Now())})
-	view := viewOf(t, `{"number":7,"replicas":[{"broker":1,"raft":1}]}`)
-	o := templateOf(t, system, nil, topology.NewRouter()).replicaOf(view, partitionsOf(view.Image, 1)[7])
-	if m, _ := o.MembersAndConfig(viewOf(t, `{"number":7,"replicas":[{"broker":2,"raft":2}]}`)); m == nil || m.Nodes[2] != 2 {
-		t.Errorf("after a reassignment it finds %+v", m)
-	}
-	for name, later := range map[string]*topology.View{
-		"the topic is made again": viewOf(t, `{"number":8,"replicas":[{"broker":1,"raft":1}]}`),
-		"the topic is deleted":    topology.NewRouter().View(),
-		"another folder":          after(t, view, "broker/1", `{"store":"another"}`),
-	} {
-		if m, _ := o.MembersAndConfig(later); m != nil {
-			t.Errorf("%s: it finds %+v", name, m)
 		}
 	}
 }

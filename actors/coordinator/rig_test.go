@@ -140,7 +140,7 @@ func (g *rig) boot(inc uint64) {
 							RaftID: 1, Founding: []uint64{1}, Tails: partition.NewTails(1 << 20),
 							ElectionTicks: 10, HeartbeatTicks: 2,
 							Config: config},
-						MembersAndConfig: func(*topology.View) (*topology.Members, partition.Config) {
+						MembersAndConfig: func() (*topology.Members, partition.Config) {
 							return g.members, config
 						},
 						Coordinator: func(parent actor.Context) (*actor.PID, error) { return Spawn(parent, o) },

@@ -9,9 +9,9 @@ import (
 
 // look follows what has changed in the view since the last look.
 func (r *replica) look() {
-	view, members, config := r.o.Router.View(), r.o.Members, r.o.Partition.Config
-	r.followNodes(view.Nodes)
-	r.readView(view)
+	members, config := r.o.Members, r.o.Partition.Config
+	r.followNodes(r.o.Router.View().Nodes)
+	r.readView()
 	if r.o.Partition.Config != config {
 		r.followConfig()
 	}
@@ -21,11 +21,11 @@ func (r *replica) look() {
 }
 
 // readView notes the partition's members and settings, for the next incarnation too.
-func (r *replica) readView(view *topology.View) {
+func (r *replica) readView() {
 	if r.o.MembersAndConfig == nil {
 		return
 	}
-	if members, config := r.o.MembersAndConfig(view); members != nil {
+	if members, config := r.o.MembersAndConfig(); members != nil {
 		r.o.Members, r.o.Partition.Config = members, config
 		r.shared.Members, r.shared.Partition.Config = members, config
 	}

@@ -231,7 +231,7 @@ func TestGivenUpReplica(t *testing.T) {
 							if pid, err = Spawn(ctx, Options{
 								System: system, Store: store, Broker: 2, Directory: ctx.Self(), RetainEvery: time.Hour,
 								TickEvery: 50 * time.Millisecond, Members: before, Router: seeing(3),
-								MembersAndConfig: func(*topology.View) (*topology.Members, partition.Config) {
+								MembersAndConfig: func() (*topology.Members, partition.Config) {
 									return members, partition.Config{}
 								},
 								Partition: partition.Options{

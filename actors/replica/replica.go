@@ -29,10 +29,10 @@ type Options struct {
 	Coordinator func(parent actor.Context) (*actor.PID, error)
 	// Router shows the cluster. The replica looks when it is asked to (messages.Look).
 	Router *topology.Router
-	// Members and Partition.Config are what the replica begins with. From then on MembersAndConfig finds both in a
-	// view. Where MembersAndConfig is nil, or returns no members, they stay as they are.
+	// Members and Partition.Config are what the replica begins with. At each look MembersAndConfig finds both in the
+	// view that the parent follows. Where it is nil, or returns no members, they stay as they are.
 	Members          *topology.Members
-	MembersAndConfig func(*topology.View) (*topology.Members, partition.Config)
+	MembersAndConfig func() (*topology.Members, partition.Config)
 	// TickEvery is the period of raft's clock, for a partition with several replicas.
 	TickEvery time.Duration
 	// RetainEvery is how often time alone may change something: retention, producers that are silent, memory of an idle
@@ -285,7 +285,7 @@ func (r *replica) stop() {
 // have been a Look, which the parent does not send again. So Failed reads the view for the next incarnation.
 func (r *replica) Failed(_ *actors.Panic, message any) {
 	now := r.current()
-	now.readView(now.o.Router.View())
+	now.readView()
 	now.dismiss()
 	now.refuse(message)
 }

@@ -33,8 +33,8 @@ func seeing(nodes ...kafka.BrokerID) *topology.Router {
 }
 
 // showing has the view say something of a replica from now on, whatever else it holds.
-func showing(members *topology.Members, c partition.Config) func(*topology.View) (*topology.Members, partition.Config) {
-	return func(*topology.View) (*topology.Members, partition.Config) { return members, c }
+func showing(members *topology.Members, c partition.Config) func() (*topology.Members, partition.Config) {
+	return func() (*topology.Members, partition.Config) { return members, c }
 }
 
 // leading returns a simulation with the only replica of a partition, which leads.

@@ -25,8 +25,7 @@ type View struct {
 	// Loaded says that the image has all that this node's data folder knew to be committed when the node began.
 	Loaded bool
 	// Damaged says that this node's replica of the metadata is incomplete (partition.Stored). The image may be older
-	// than one by which an earlier process of the node has acted, so no replica may be started or deleted by it. A
-	// replica that runs may go by it: an earlier view has started that one, and Upto only grows.
+	// than one by which the node has acted before, so no replica may be started, given up or deleted by it.
 	Damaged bool
 	// Complete says that the image has once had all that was committed before this node came. What an incomplete one
 	// lacks may exist.
