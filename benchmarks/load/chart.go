@@ -16,7 +16,7 @@ var charted = []chartGroup{
 	{Title: "Throughput", Better: "more is better", figures: []chartFigure{
 		{"produce 1 KiB", "produce 1 KiB records"},
 		{"3 nodes: produce 1 KiB", "the same, 3 nodes and replicas"},
-		{"consume 1 KiB from memory", "consume 1 KiB records"},
+		{"consume 1 KiB from memory", "consume them from memory"},
 	}},
 	{Title: "How long clients wait", Better: "less is better", figures: []chartFigure{
 		{"3 nodes: ack p99 through a client without linger", "acknowledgement p99, 3 nodes"},
