@@ -45,6 +45,7 @@ func TestCommands(t *testing.T) {
 		{args: "topic create other --config no.such=1", code: 1, want: "INVALID_CONFIG"},
 		{args: "topic create other --config nonsense", code: 2, want: "NAME=VALUE"},
 		{args: "topic create", code: 2, want: "TOPIC is missing"},
+		{args: "group reset-offsets billing --to-earliest", code: 2, want: "--topic is missing"},
 		{args: "topic list", want: "orders\n"},
 		{args: "topic list --json", want: "[\"orders\"]\n"},
 		{

@@ -54,6 +54,9 @@ where it stopped. Partitions that were added since are read from their starts.
 With --timeout it ends with 0 once it has read its partitions to their ends. A group's member counts only those that
 are assigned to it then. It ends with 1 where a leader does not answer, or has records that do not come.
 
+A group commits what it has written out, also what a pipe has taken and nobody reads. So stop a member with -n, not
+with head.
+
 As by Kafka's default, records of transactions are printed whether or not they are committed.`,
 		Example: "  troupe consume orders --from-beginning\n  troupe consume orders --group billing -n 100 --json",
 	}

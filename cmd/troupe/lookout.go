@@ -33,7 +33,8 @@ func lookOften(ctx context.Context, look func(now time.Time)) {
 // A lookout tells a person which brokers don't answer. A client by itself tries them again without a word, and one that
 // waits for records does so for ever. It is a hook of the client.
 type lookout struct {
-	c *console
+	c       *console
+	reached string // the address at which a broker has answered before the client was made
 
 	mu     sync.Mutex
 	silent map[int32]bool   // whether the newest connection with a broker failed, by the broker's id
@@ -82,7 +83,7 @@ func (l *lookout) note(m kgo.BrokerMetadata, err error) {
 	switch {
 	case err == nil && known:
 		fmt.Fprintf(l.c.err, "troupe: the broker at %s answers again\n", addressOf(m.Host, m.Port))
-	case err != nil && known:
+	case err != nil && (known || addressOf(m.Host, m.Port) == l.reached):
 		fmt.Fprintf(l.c.err, "troupe: no broker answers any more at %v; it is tried again\n", err)
 	case err != nil:
 		fmt.Fprintf(l.c.err,

@@ -180,6 +180,18 @@ func TestLookout(t *testing.T) {
 	}
 }
 
+// The broker that has answered the command's first question ends before the client has asked it anything. Its address
+// is not to blame.
+func TestLookoutForTheFirstBroker(t *testing.T) {
+	var said bytes.Buffer
+	l := newLookout(&console{err: &said})
+	l.reached = "h:9093"
+	l.OnBrokerConnect(kgo.BrokerMetadata{NodeID: 3, Host: "h", Port: 9093}, 0, nil, errors.New("refused"))
+	if !strings.Contains(said.String(), "no broker answers any more at h:9093") {
+		t.Errorf("it is said:\n%s", said.String())
+	}
+}
+
 // Who has nothing to ask of a broker that has ended, such as an idle producer, is told when it is back, too.
 func TestLookoutForIdleClients(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
