@@ -148,3 +148,22 @@ func TestSettingThatIsTakenBack(t *testing.T) {
 		t.Error("records are deleted that are to be kept for ever")
 	}
 }
+
+// A replica that the metadata does not name any more may still lead. It goes by the settings in force until it ends.
+func TestSettingsReachAReplicaThatDeparts(t *testing.T) {
+	st, p, parent := startPartitions(t, `{"number":7,"replicas":[{"broker":1,"raft":1}]}`)
+	n := retaining(t, st, p, parent)
+	n.system.Clocks().SetPeers([]string{})
+	n.append(1)
+	for _, row := range [][2]string{
+		{"topic/t", `{"partitions":[{"number":7,"replicas":[{"broker":2,"raft":2}]}]}`},
+		{"config/topic/t", `{"retention.ms":"1000"}`},
+	} {
+		p.router.Set(after(t, p.router.View(), row[0], row[1]))
+		n.system.Root().Send(parent, &viewChanged{})
+		n.pass(time.Second)
+	}
+	if n.pass(retained); !p.departing || n.logStart() == 0 {
+		t.Errorf("it departs: %t, and its log begins at %d", p.departing, n.logStart())
+	}
+}
