@@ -49,7 +49,7 @@ func (b *broker) connect(ctx context.Context, o ...kgo.Opt) (*kgo.Client, error)
 		b.c.hint(errNoController.Error())
 	}
 	b.lookout = newLookout(b.c)
-	b.lookout.reached = first.address
+	b.lookout.reached = first.reached
 	// Not the others: a client begins with any of its seeds, and waits 20 seconds for one that is frozen.
 	return newClient(first.address, append(o, kgo.WithHooks(b.lookout))...)
 }

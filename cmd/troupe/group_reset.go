@@ -51,10 +51,8 @@ partition is moved to its nearest end.`,
 	f.BoolVar(&execute, "execute", false, "do it")
 	cmd.MarkFlagsOneRequired("to-earliest", "to-latest", "to-offset", "to-datetime", "shift-by")
 	cmd.MarkFlagsMutuallyExclusive("to-earliest", "to-latest", "to-offset", "to-datetime", "shift-by")
+	_ = cmd.MarkFlagRequired("topic") // the flag exists
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(topics) == 0 {
-			return errors.New("--topic is missing")
-		}
 		chosen, err := choose(topics)
 		if err != nil {
 			return err

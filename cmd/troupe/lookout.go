@@ -34,7 +34,7 @@ func lookOften(ctx context.Context, look func(now time.Time)) {
 // waits for records does so for ever. It is a hook of the client.
 type lookout struct {
 	c       *console
-	reached string // the address at which a broker has answered before the client was made
+	reached string // an advertised address at which a broker has answered before the client was made
 
 	mu     sync.Mutex
 	silent map[int32]bool   // whether the newest connection with a broker failed, by the broker's id

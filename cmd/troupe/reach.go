@@ -23,6 +23,7 @@ type answer struct {
 	address       string   // where it was asked
 	cluster       string   // its cluster id
 	named         []string // the addresses that it gives to clients, of all brokers
+	reached       string   // one of these at which a broker has answered; checkNamed sets it
 	hasController bool
 }
 
@@ -121,6 +122,7 @@ func (b *broker) checkNamed(ctx context.Context, a *answer) error {
 				a.address, err, addressHint)
 		}
 	}
+	a.reached = reached.address
 	ctx, cancel := context.WithTimeout(ctx, noticedWithin)
 	defer cancel()
 	rest := slices.DeleteFunc(slices.Clone(a.named), func(address string) bool { return address == reached.address })

@@ -183,11 +183,17 @@ func TestLookout(t *testing.T) {
 // The broker that has answered the command's first question ends before the client has asked it anything. Its address
 // is not to blame.
 func TestLookoutForTheFirstBroker(t *testing.T) {
-	var said bytes.Buffer
-	l := newLookout(&console{err: &said})
-	l.reached = "h:9093"
-	l.OnBrokerConnect(kgo.BrokerMetadata{NodeID: 3, Host: "h", Port: 9093}, 0, nil, errors.New("refused"))
-	if !strings.Contains(said.String(), "no broker answers any more at h:9093") {
+	host, text, _ := net.SplitHostPort(launch(t, anyPorts(t.TempDir())...).kafka)
+	port, _ := strconv.Atoi(text)
+	said := &processLog{}
+	b := &broker{c: &console{err: said}, bootstrap: []string{"localhost:" + text}} // not what it advertises
+	client, err := b.connect(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	b.lookout.OnBrokerConnect(kgo.BrokerMetadata{NodeID: 1, Host: host, Port: int32(port)}, 0, nil, io.EOF)
+	if !strings.Contains(said.String(), "no broker answers any more at "+host) {
 		t.Errorf("it is said:\n%s", said.String())
 	}
 }

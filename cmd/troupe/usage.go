@@ -58,7 +58,17 @@ func checkArgs(cmd *cobra.Command, args []string) error {
 	case len(args) > most:
 		return fmt.Errorf("%s is one argument too many", args[most])
 	}
-	return nil
+	return checkRequiredFlags(cmd)
+}
+
+// checkRequiredFlags names a flag that is missing, in the words for an argument that is.
+func checkRequiredFlags(cmd *cobra.Command) (err error) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Annotations[cobra.BashCompOneRequiredFlag] != nil && !f.Changed {
+			err = fmt.Errorf("--%s is missing", f.Name)
+		}
+	})
+	return err
 }
 
 // unknownCommand says which commands are spelt like the first argument, where that should have been one.
