@@ -385,7 +385,7 @@ func abuses(t *testing.T) map[string]abuse {
 		if _, err := c.Write(b[len(b)-1:]); err != nil {
 			return err
 		}
-		_, err = io.ReadFull(c, make([]byte, 1<<20))
+		_, err = io.CopyN(io.Discard, c, 1<<20)
 		return err
 	}}
 	all["byte by byte"] = abuse{20, often, func(ctx context.Context, address string) error {
