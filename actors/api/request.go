@@ -2,7 +2,7 @@ package api
 
 import (
 	"errors"
-	"slices"
+	"hash/maphash"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -269,9 +269,27 @@ func detail(err error) *string {
 
 // onlyOnce leaves out what a request names again: a few bytes may have a large answer, and would have it as often as
 // they are repeated. Null, which means all, stays null.
+//
+// The table is not a map, which took a fifth of the time of a request with 60,000 names, and is scanned by the
+// collector. Its seed is random, so no client can choose names that collide.
 func onlyOnce[T any, K comparable](named []T, key func(T) K) []T {
-	again := repetitions[K](len(named))
-	return slices.DeleteFunc(named, func(t T) bool { return again(key(t)) })
+	if len(named) < 2 {
+		return named
+	}
+	seed, out := maphash.MakeSeed(), named[:0]
+	table := make([]int32, 2*len(named)) // open addressing; 1 + a place in out, or 0 where it is free
+	for _, t := range named {
+		k := key(t)
+		at := int(maphash.Comparable(seed, k) % uint64(len(table)))
+		for table[at] != 0 && key(out[table[at]-1]) != k {
+			at = (at + 1) % len(table)
+		}
+		if table[at] == 0 {
+			out = append(out, t)
+			table[at] = int32(len(out))
+		}
+	}
+	return out
 }
 
 // repetitions returns a function that tells whether it was called with a key before. About so many are expected.

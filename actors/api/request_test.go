@@ -1,6 +1,8 @@
 package api
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -50,5 +52,35 @@ func TestLargeAnswersCostMuch(t *testing.T) {
 		if answer := len(slices.Concat(*b.served[r]...)); r.Cost() < answer || r.Cost() < b.env.FetchBytesMax {
 			t.Errorf("%s of %d bytes costs %d, and has an answer of %d", r.API.Name(), r.Size, r.Cost(), answer)
 		}
+	}
+}
+
+// The first of equal names stays, in its place among the others. Null stays null.
+func TestOnlyOnce(t *testing.T) {
+	if got := onlyOnce(nil, itself); got != nil {
+		t.Errorf("null has become %v", got)
+	}
+	random := rand.New(rand.NewPCG(1, 1))
+	for n := range 300 {
+		var named, want []string
+		for range n {
+			name := fmt.Sprint(random.IntN(n))
+			if named = append(named, name); !slices.Contains(want, name) {
+				want = append(want, name)
+			}
+		}
+		if got := onlyOnce(slices.Clone(named), itself); !slices.Equal(got, want) {
+			t.Fatalf("of %v it leaves %v", named, got)
+		}
+	}
+}
+
+func BenchmarkOnlyOnce(b *testing.B) {
+	named := make([]string, 60_000)
+	for i := range named {
+		named[i] = fmt.Sprintf("%064d", i)
+	}
+	for b.Loop() {
+		onlyOnce(named, itself)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"troupe/actors/messages"
 	"troupe/partition"
@@ -289,6 +290,10 @@ func (v *View) CoordinatorOf(topic, key string) (partition int32, l messages.Lea
 // Java's String.hashCode (zero for the smallest int, which has none), modulo the number of partitions.
 func PartitionFor(key string, partitions int) int32 {
 	var h int32
+	// Four letters of ASCII in one step: each step has to wait for the one before.
+	for ; len(key) >= 4 && key[0]|key[1]|key[2]|key[3] < utf8.RuneSelf; key = key[4:] {
+		h = 31*31*31*31*h + 31*31*31*int32(key[0]) + 31*31*int32(key[1]) + 31*int32(key[2]) + int32(key[3])
+	}
 	for _, r := range key {
 		if r < 0x10000 {
 			h = 31*h + int32(r)
