@@ -38,9 +38,9 @@ import (
 // memory by itself. The test prints the healthy client's p99 before and meanwhile; with ABUSE_P99=1 it should be below
 // twice as much, and the test fails where it is above six times.
 //
-// On two cores "4 MB that end together" misses that in most runs in which the machine is quiet: 1.7 to 2.9 times, of
-// about 1.5 ms. Each such request keeps a core for 30 to 40 ms, and one healthy request then waits for 4 to 10. Neither
-// fewer collections nor a pause between these requests changed that. Where the machine is noisy the ratio says nothing.
+// On two quiet cores "4 MB that end together" comes to 1.3 to 1.5 times in runs of 30 s. Healthy requests wait where
+// the collector, or the writer of the answer before, runs beside such a request. All attacks at once come to 2.8 times.
+// Where the machine is noisy the ratio says nothing: a p99 alone of more than 2 ms tells of that.
 func TestAbuse(t *testing.T) {
 	seconds := envNumber(t, "ABUSE_SECONDS", 3)
 	attacks := abuses(t)
