@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/messages"
+	"troupe/partition"
 	"troupe/partition/kafka"
 )
 
@@ -49,11 +51,11 @@ func (s *simulation) lateWitness() (restored []*simNode, third, witness *simNode
 		if l == third {
 			return restored, third, witness
 		}
-		if l != nil {
-			l.crash()
-			s.pass(5 * time.Second)
-			l.boot()
-			s.until("it serves again", func() bool { return l.ready })
+		if l != nil { // not by crashes: the other two may take turns, until their marks no longer show the older copy
+			view := l.tree.Router.View()
+			c, _ := view.Controller()
+			to := partition.Transfer{To: view.Image.Broker(third.id).RaftID}
+			l.system.Root().Send(c.Replica, messages.Ask(to, messages.ReplyTo{}))
 		}
 		s.pass(time.Second)
 	}
