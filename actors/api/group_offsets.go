@@ -138,10 +138,13 @@ func offsetsOf(
 		q.NextPartition = r.image().NextPartition()
 	}
 	var unknown []kmsg.OffsetFetchResponseGroupTopic
-	again := repetitions[fetchKey](0)
+	asked := map[fetchKey]bool{} // a topic may be named again, with some of the same partitions
 	for _, t := range g.Topics {
-		t.Partitions = slices.DeleteFunc(t.Partitions,
-			func(p int32) bool { return again(keyOf(t.Topic, t.TopicID, p, byID)) })
+		t.Partitions = slices.DeleteFunc(t.Partitions, func(p int32) (again bool) {
+			key := keyOf(t.Topic, t.TopicID, p, byID)
+			again, asked[key] = asked[key], true
+			return again
+		})
 		switch found, err := topicBy(r.image(), t.Topic, t.TopicID, byID); {
 		case err == nil:
 			t.Topic, t.TopicID = found.Name, found.ID

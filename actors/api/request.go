@@ -292,14 +292,4 @@ func onlyOnce[T any, K comparable](named []T, key func(T) K) []T {
 	return out
 }
 
-// repetitions returns a function that tells whether it was called with a key before. About so many are expected.
-func repetitions[K comparable](expected int) func(K) bool {
-	seen := make(map[K]struct{}, expected)
-	return func(k K) bool {
-		before := len(seen)
-		seen[k] = struct{}{}
-		return len(seen) == before
-	}
-}
-
 func itself(name string) string { return name }
