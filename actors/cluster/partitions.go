@@ -16,7 +16,6 @@ import (
 	"troupe/partition"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore"
-	"troupe/partition/metadata"
 )
 
 // partitions is the parent of the replicas. It brings what runs here in line with what the metadata says, and sends a
@@ -44,9 +43,10 @@ type partitions struct {
 	// on. orphans are partitions of which the store holds such a replica, and none runs.
 	departing bool
 	orphans   []kafka.PartitionNumber
-	seen      topology.Nodes  // at which the replicas were last asked to look
-	followed  *metadata.Image // of the last reconcile; nil if its view was Damaged, or lacked this data folder
-	// untold are the internal partitions whose coordinators here have not heard of that image. reconcile names them
+	seen      topology.Nodes // at which the replicas were last asked to look
+	// follows says that the last reconcile took its view for the followed one: it was not Damaged, and had this folder.
+	follows bool
+	// untold are the internal partitions whose coordinators here have not heard of that view. reconcile names them
 	// all, and tellCoordinators takes out those that the view has led here.
 	untold    []kafka.PartitionNumber
 	began     time.Time
@@ -103,7 +103,7 @@ func (p *partitions) Receive(ctx actor.Context) {
 	case *viewChanged:
 		p.notifyReplicas(ctx)
 		p.sendLook(ctx, kafka.MetadataPartition)
-		if v := p.router.View(); v.Image != p.followed || v.Damaged || p.departing {
+		if v := p.router.View(); !p.follows || v.Image != p.template.followed.Load().Image || v.Damaged || p.departing {
 			p.reconcile(ctx)
 		} else {
 			p.letBegin(ctx)
@@ -223,7 +223,7 @@ func (p *partitions) all(ctx actor.Context, message any) {
 // time before the partition was deleted, here and on other nodes, and they would found it anew.
 func (p *partitions) reconcile(ctx actor.Context) {
 	view, folder := p.router.View(), p.identity()
-	p.followed, p.untold = nil, nil
+	p.follows, p.untold = false, nil
 	if folder.Replica != 0 && p.running[kafka.MetadataPartition] == nil {
 		p.start(ctx, p.template.metadataReplica(folder.ClusterID, p.metadataMembers()))
 	}
@@ -231,7 +231,7 @@ func (p *partitions) reconcile(ctx actor.Context) {
 	if me := view.Image.Broker(p.nodeID); view.Damaged || me == nil || me.StoreID != folder.StoreID {
 		return
 	}
-	p.followed = view.Image
+	p.follows = true
 	hasChanged := changesBetween(p.template.followed.Swap(view), view, p.nodeID)
 	for _, number := range slices.Sorted(maps.Keys(p.running)) {
 		if hasChanged(number) {
