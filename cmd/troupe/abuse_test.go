@@ -35,17 +35,14 @@ import (
 // gone so is what they cost: connections, goroutines, memory.
 //
 // ABUSE_SECONDS says how long (3), and ABUSE_ONLY a part of the names of what is thrown, which may take half as much
-// memory by itself. The test prints the healthy client's p99 before and meanwhile; with ABUSE_P99=1 it should be below
-// twice as much, and the test fails where it is above six times.
-//
-// On two quiet cores "4 MB that end together" comes to 1.3 to 1.5 times in runs of 30 s. Healthy requests wait where
-// the collector, or the writer of the answer before, runs beside such a request. All attacks at once come to 2.8 times.
-// Where the machine is noisy the ratio says nothing: a p99 alone of more than 2 ms tells of that.
+// memory by itself. The healthy client is alone and under abuse in turns, so that a noisy minute of the machine hurts
+// both. The test prints the two p99; with ABUSE_P99=1 the second should be below twice the first, and the test fails
+// where it is above six times. Where the machine is noisy the ratio says little: a p99 alone above 2 ms tells of that.
 func TestAbuse(t *testing.T) {
 	seconds := envNumber(t, "ABUSE_SECONDS", 3)
 	attacks := abuses(t)
 	server := launch(t, anyPorts(t.TempDir())...)
-	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(seconds)*time.Second+3*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Duration(seconds)*time.Second+3*time.Minute)
 	defer cancel()
 	client, err := kgo.NewClient(kgo.SeedBrokers(server.kafka))
 	if err != nil {
@@ -61,45 +58,17 @@ func TestAbuse(t *testing.T) {
 		t.Fatal(err)
 	}
 	healthy := &steady{address: server.kafka}
-	if err := healthy.produce(300 * time.Millisecond); err != nil { // warm-up
-		t.Fatal(err)
-	}
-	healthy.took = nil
-	span := time.Duration(seconds) * time.Second
-	if err := healthy.produce(span); err != nil {
-		t.Fatal(err)
-	}
-	before := healthy.p99()
+	healthy.produce(t, 300*time.Millisecond) // warm-up
 	goroutines := server.goroutines(t)
-
-	over, stop := context.WithTimeout(ctx, span)
-	defer stop()
-	var attackers sync.WaitGroup
-	for name, attack := range attacks {
-		if !strings.Contains(name, os.Getenv("ABUSE_ONLY")) {
-			continue
-		}
-		for range attack.connections {
-			attackers.Go(func() {
-				for over.Err() == nil {
-					if err := attack.once(over, server.kafka); err != nil && over.Err() == nil && !isHangUp(err) {
-						t.Errorf("%s: %v", name, err)
-						return
-					}
-					select { // what is measured is the server, not who gets the cores of this machine
-					case <-over.Done():
-					case <-time.After(attack.pause):
-					}
-				}
-			})
-		}
+	var alone, abused []time.Duration
+	for left := time.Duration(seconds) * time.Second; left > 0; left -= abuseTurn {
+		span := min(left, abuseTurn)
+		alone = append(alone, healthy.produce(t, span)...)
+		throw(t, attacks, server.kafka, func() { abused = append(abused, healthy.produce(t, span)...) })
+		eventually(t, "the connections are gone", func() bool { return server.metric(t, "troupe_sessions") <= 3 })
+		eventually(t, "the goroutines are gone", func() bool { return server.goroutines(t) <= goroutines+20 })
 	}
-	healthy.took = nil
-	if err := healthy.produce(span); err != nil {
-		t.Fatal(err)
-	}
-	during, most := healthy.p99(), server.memory(t)
-	attackers.Wait()
+	before, during, most := p99(alone), p99(abused), server.memory(t)
 	t.Logf("p99 of the healthy client: %v alone, %v under abuse, %.1f times; %d MB of memory",
 		before, during, during.Seconds()/before.Seconds(), most>>20)
 	if ratio := during.Seconds() / before.Seconds(); os.Getenv("ABUSE_P99") != "" {
@@ -120,8 +89,6 @@ func TestAbuse(t *testing.T) {
 	if most > memoryMax {
 		t.Errorf("the server takes %d MB", most>>20)
 	}
-	eventually(t, "the connections are gone", func() bool { return server.metric(t, "troupe_sessions") <= 3 })
-	eventually(t, "the goroutines are gone", func() bool { return server.goroutines(t) <= goroutines+20 })
 	ends, err := admin.ListEndOffsets(ctx, "healthy")
 	if err != nil {
 		t.Fatal(err)
@@ -129,6 +96,37 @@ func TestAbuse(t *testing.T) {
 	if end, _ := ends.Lookup("healthy", 0); end.Offset != int64(healthy.acknowledged) {
 		t.Errorf("%d records were acknowledged, the log ends at %d", healthy.acknowledged, end.Offset)
 	}
+}
+
+// abuseTurn is as long as the slowest abuse takes with its pause.
+const abuseTurn = 12 * time.Second
+
+// throw keeps up the attacks that ABUSE_ONLY names while a function runs.
+func throw(t *testing.T, attacks map[string]abuse, address string, meanwhile func()) {
+	var attackers sync.WaitGroup
+	defer attackers.Wait()
+	over, stop := context.WithCancel(t.Context())
+	defer stop()
+	for name, attack := range attacks {
+		if !strings.Contains(name, os.Getenv("ABUSE_ONLY")) {
+			continue
+		}
+		for range attack.connections {
+			attackers.Go(func() {
+				for over.Err() == nil {
+					if err := attack.once(over, address); err != nil && over.Err() == nil && !isHangUp(err) {
+						t.Errorf("%s: %v", name, err)
+						return
+					}
+					select { // what is measured is the server, not who gets the cores of this machine
+					case <-over.Done():
+					case <-time.After(attack.pause):
+					}
+				}
+			})
+		}
+	}
+	meanwhile()
 }
 
 func eventually(t *testing.T, what string, holds func() bool) {
@@ -192,43 +190,44 @@ func (p *process) memory(t *testing.T) int {
 	return kib << 10
 }
 
-// A steady client produces one record after the other and notes how long each took.
+// A steady client produces one record after the other.
 type steady struct {
 	address      string
-	took         []time.Duration
 	acknowledged int
 }
 
-func (s *steady) produce(span time.Duration) error {
+// produce returns how long each record took.
+func (s *steady) produce(t *testing.T, span time.Duration) (took []time.Duration) {
+	t.Helper()
 	c, err := dialRaw(s.address)
 	if err != nil {
-		return err
+		t.Fatal(err)
 	}
 	defer c.Close()
 	var b record.Builder
 	b.Add(record.Record{Timestamp: time.Now().UnixMilli(), Value: make([]byte, 100)})
 	batch, err := b.Build()
 	if err != nil {
-		return err
+		t.Fatal(err)
 	}
 	for end := time.Now().Add(span); time.Now().Before(end); time.Sleep(3 * time.Millisecond) {
 		began := time.Now()
 		a, err := c.ask(produceRequest("healthy", batch))
 		if err != nil {
-			return err
+			t.Fatal(err)
 		}
 		if err := kerr.ErrorForCode(a.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode); err != nil {
-			return err
+			t.Fatal(err)
 		}
-		s.took = append(s.took, time.Since(began))
+		took = append(took, time.Since(began))
 		s.acknowledged++
 	}
-	return nil
+	return took
 }
 
-func (s *steady) p99() time.Duration {
-	slices.Sort(s.took)
-	return s.took[len(s.took)*99/100]
+func p99(took []time.Duration) time.Duration {
+	slices.Sort(took)
+	return took[len(took)*99/100]
 }
 
 // A rawConn is a connection on which requests are written and answers read by hand.
