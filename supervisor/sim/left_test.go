@@ -51,7 +51,7 @@ func (s *simulation) lateWitness() (restored []*simNode, third, witness *simNode
 		if l == third {
 			return restored, third, witness
 		}
-		if l != nil { // not by crashes: the other two may take turns, until their marks no longer show the older copy
+		if l != nil { // not by crashes: the other two may take turns for hundreds of elections
 			view := l.tree.Router.View()
 			c, _ := view.Controller()
 			to := partition.Transfer{To: view.Image.Broker(third.id).RaftID}
