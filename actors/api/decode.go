@@ -48,6 +48,7 @@ const plainBytesMax = 4 << 20
 const (
 	elementBytes     = 2 << 10
 	replicaBytes     = 64
+	excessTimes      = 8 // how often a byte of a long name is copied for an element; see elementCount.fields
 	elementsBytesMax = 1 << 16 * elementBytes
 )
 
@@ -88,7 +89,8 @@ func (d *Decoder) Open(frame []byte, received time.Time) (*Request, error) {
 	}
 	elements := layouts()[apiVersion{r.API.Key, version}].weight(r.undecoded)
 	if elements > elementsBytesMax {
-		return nil, fmt.Errorf("a request for %s names more than %d things: ask for fewer of them at once",
+		return nil, fmt.Errorf("a request for %s names more than %d things, or fewer under a very long name: "+
+			"ask for fewer of them at once",
 			r.API.Name(), elementsBytesMax/elementBytes)
 	}
 	r.Weight += elements

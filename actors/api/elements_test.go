@@ -6,12 +6,14 @@ import (
 	"reflect"
 	"runtime"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/actors/messages"
+	"troupe/partition/metadata"
 )
 
 // What is counted before a request is made is what it then has, in every version.
@@ -31,7 +33,7 @@ func TestElements(t *testing.T) {
 					}
 					l := layouts()[apiVersion{row.Key, version}]
 					c := elementCount{flexible: l.flexible, in: kbin.Reader{Src: body}}
-					c.fields(l.fields)
+					c.fields(l.fields, 0)
 					want := weightOf(reflect.ValueOf(decoded).Elem())
 					if c.bytes != want || len(c.in.Src) > 0 || !c.in.Ok() {
 						t.Fatalf("the elements weigh %d, want %d; %d bytes are left", c.bytes, want, len(c.in.Src))
@@ -63,6 +65,24 @@ func TestWeight(t *testing.T) {
 					t.Errorf("%s v%d: %d %s take %d bytes, and weigh %d", row.Name(), version, n, name, took, r.Weight)
 				}
 			})
+		}
+	}
+}
+
+// The answer about each partition may repeat the name of its topic, however long that is.
+func TestWeightOfLongNames(t *testing.T) {
+	for _, length := range []int{metadata.TopicNameMax, 300, 3000} {
+		q := kmsg.NewPtrElectLeadersRequest()
+		q.Version, q.TimeoutMillis = 2, 1000
+		name := strings.Repeat("x", length)
+		q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: name, Partitions: make([]int32, 1000)}}
+		b := newBench(t, nil)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		r := b.send(q)
+		runtime.ReadMemStats(&after)
+		if took := int(after.TotalAlloc - before.TotalAlloc); took > r.Weight { // with its garbage
+			t.Errorf("with a name of %d bytes it takes %d bytes, and weighs %d", length, took, r.Weight)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"container/list"
+	"slices"
 	"sync"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // The epochs of fetch sessions that have a meaning of their own (KIP-227).
@@ -134,9 +136,8 @@ func (c *fetchCache) context(q *kmsg.FetchRequest, now time.Time) fetchContext {
 	if q.SessionEpoch == initialEpoch || q.SessionEpoch == finalEpoch {
 		c.end(q.SessionID)
 		partitions := named(q, byID)
-		return fetchContext{
-			partitions: partitions, byID: byID, cache: c, create: q.SessionEpoch == initialEpoch && len(partitions) > 0,
-		}
+		create := q.SessionEpoch == initialEpoch && len(partitions) > 0 && !hasLongName(q)
+		return fetchContext{partitions: partitions, byID: byID, cache: c, create: create}
 	}
 	s := c.sessions[q.SessionID]
 	switch {
@@ -155,13 +156,20 @@ func (c *fetchCache) context(q *kmsg.FetchRequest, now time.Time) fetchContext {
 	case len(s.at) == 0:
 		c.end(s.id)
 		return fetchContext{byID: byID}
-	case c.partitions > sessionPartitionsMax && len(s.at) > before:
+	case c.partitions > sessionPartitionsMax && len(s.at) > before, hasLongName(q):
 		c.end(s.id)
 		return fetchContext{err: kerr.FetchSessionIDNotFound}
 	}
 	next := max(1, s.epoch+1) // after the largest comes 1
 	s.epoch = 0
 	return fetchContext{partitions: s.partitions(), byID: byID, cache: c, session: s, incremental: true, next: next}
+}
+
+// hasLongName tells whether a request has a name that no topic can have. Sessions are bounded by the number of their
+// partitions, so they keep none.
+func hasLongName(q *kmsg.FetchRequest) bool {
+	return slices.ContainsFunc(q.Topics,
+		func(t kmsg.FetchRequestTopic) bool { return len(t.Topic) > metadata.TopicNameMax })
 }
 
 // named are the partitions that a request names.

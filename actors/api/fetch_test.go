@@ -1,6 +1,7 @@
 package api
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"troupe/actors/topology"
 	"troupe/partition"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 	"troupe/partition/record"
 )
 
@@ -313,6 +315,28 @@ func TestFetchSessionsAreBounded(t *testing.T) {
 	b.at(evictAfter + time.Second)
 	if begin(0) == 0 || len(b.env.fetches.sessions) != 2 {
 		t.Error("a session that was not used for long keeps its place")
+	}
+}
+
+// A session does not keep a name that no topic can have, which may be as long as its request.
+func TestFetchSessionOfLongName(t *testing.T) {
+	b := newBench(t, nil)
+	fetch := func(topic string, id, epoch int32) *kmsg.FetchResponse {
+		q := fetchRequest(11, 0)
+		q.Topics[0].Topic, q.SessionID, q.SessionEpoch = topic, id, epoch
+		return response[*kmsg.FetchResponse](b, b.send(q))
+	}
+	long := strings.Repeat("x", metadata.TopicNameMax+1)
+	a := fetch(long, 0, initialEpoch)
+	if a.SessionID != 0 || a.Topics[0].Partitions[0].ErrorCode != kerr.UnknownTopicOrPartition.Code {
+		t.Errorf("a session begins with it: %+v", a)
+	}
+	id := fetch(long[1:], 0, initialEpoch).SessionID
+	if a := fetch(long, id, 1); id == 0 || a.ErrorCode != kerr.FetchSessionIDNotFound.Code {
+		t.Errorf("session %d takes it: %+v", id, a)
+	}
+	if n := b.env.fetches.partitions; n != 0 {
+		t.Errorf("sessions keep %d partitions", n)
 	}
 }
 

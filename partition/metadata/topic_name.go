@@ -14,8 +14,8 @@ const (
 	OffsetsTopic  = "__consumer_offsets"
 )
 
-// topicNameMax is how long a topic's name may be, as in Kafka, where it had to fit a folder's name.
-const topicNameMax = 249
+// TopicNameMax is how long a topic's name may be, as in Kafka, where it had to fit a folder's name.
+const TopicNameMax = 249
 
 // CheckTopicName tells whether a topic may have this name (Kafka's org.apache.kafka.common.internals.Topic).
 func CheckTopicName(name string) error {
@@ -27,8 +27,8 @@ func CheckTopicName(name string) error {
 		return invalid("the empty string is not allowed")
 	case name == "." || name == "..":
 		return invalid("'%s' is not allowed", name)
-	case len(name) > topicNameMax:
-		return invalid("the length of '%s' is longer than the max allowed length %d", name, topicNameMax)
+	case len(name) > TopicNameMax:
+		return invalid("the length of '%s' is longer than the max allowed length %d", name, TopicNameMax)
 	}
 	for _, r := range name {
 		if !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-", r)) {
