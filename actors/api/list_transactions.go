@@ -1,7 +1,7 @@
 package api
 
 import (
-	"regexp"
+	"regexp/syntax"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,11 +19,9 @@ var transactionStates = []string{
 func listTransactions(r *Request) {
 	q := r.Body.(*kmsg.ListTransactionsRequest)
 	response := kmsg.NewPtrListTransactionsResponse()
-	if q.TransactionalIDPattern != nil {
-		if _, err := regexp.Compile(*q.TransactionalIDPattern); err != nil {
-			r.refuse(response, &response.ErrorCode, kerr.InvalidRegularExpression)
-			return
-		}
+	if q.TransactionalIDPattern != nil && !isPattern(*q.TransactionalIDPattern) {
+		r.refuse(response, &response.ErrorCode, kerr.InvalidRegularExpression)
+		return
 	}
 	for _, state := range q.StateFilters {
 		if !slices.Contains(transactionStates, state) {
@@ -31,4 +29,17 @@ func listTransactions(r *Request) {
 		}
 	}
 	r.respond(response)
+}
+
+// patternBytesMax bounds a regular expression. Kafka has no bound; but three bytes, such as \pL, are parsed to
+// kilobytes.
+const patternBytesMax = 255
+
+// isPattern tells whether a text is a regular expression of RE2. It does not compile it: x{1000} takes 170 kB then.
+func isPattern(text string) bool {
+	if len(text) > patternBytesMax {
+		return false
+	}
+	_, err := syntax.Parse(text, syntax.Perl)
+	return err == nil
 }

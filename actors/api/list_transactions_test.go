@@ -2,6 +2,7 @@ package api
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,6 +23,7 @@ func TestListTransactions(t *testing.T) {
 		{name: "a state that there is not", states: []string{"Ongoing", "ongoing"}, unknown: []string{"ongoing"}},
 		{name: "pattern", pattern: "a.*"},
 		{name: "what is no pattern", pattern: "a(", err: kerr.InvalidRegularExpression},
+		{name: "a long pattern", pattern: strings.Repeat("x{1000}", 100), err: kerr.InvalidRegularExpression},
 	} {
 		q := kmsg.NewPtrListTransactionsRequest()
 		q.Version, q.StateFilters = 2, c.states
