@@ -36,11 +36,17 @@ const (
 	largeSnappyBytes = 4 << 20
 )
 
-// A body has its turn among others, or alone where it is large or has a wide window. A codec holds up to zstdWindowKept
-// of what a few hundred bytes unpack to, so whoever waits for a turn holds nothing.
+// A body is dense where it unpacks to more than denseRatio times its size, and a window more. The others cost in
+// proportion to what their clients have sent, and must not wait for those that cost a thousand times that.
+const denseRatio = 16
+
+// A body has its turn among others, among the dense ones, or alone where it is large or has a wide window. It begins
+// in the first of these, and again in the next where it proves to be too much for one. A codec holds up to
+// zstdWindowKept of what a few hundred bytes unpack to, so whoever waits for a turn holds nothing.
 var (
-	among = newTurns(max(8, runtime.GOMAXPROCS(0)))
-	alone sync.Mutex
+	among      = newTurns(max(8, runtime.GOMAXPROCS(0)))
+	amongDense = newTurns(max(1, runtime.GOMAXPROCS(0)/2))
+	alone      sync.Mutex
 )
 
 // turns are how many may do something at once. A turn that is given back belongs to the longest waiter from then
@@ -144,7 +150,11 @@ func (b Batch) unpack(maxBytes int, walk func(*fieldReader) error) error {
 	if codec == Snappy {
 		large = largeSnappyBytes
 	}
-	err := unpackInTurn(codec, packed, min(maxBytes, large), walk)
+	ordinary, dense := min(denseRatio*len(packed)+windowSize, maxBytes, large), min(maxBytes, large)
+	err := among.unpack(codec, packed, ordinary, walk)
+	if errors.Is(err, kerr.MessageTooLarge) && ordinary < dense {
+		err = amongDense.unpack(codec, packed, dense, walk)
+	}
 	isWide := codec == Zstd && zstdWindow(packed) > zstdWindowKept
 	switch isLarge := errors.Is(err, kerr.MessageTooLarge); {
 	case err == nil, isLarge && maxBytes <= large, !isLarge && !isWide:
@@ -166,9 +176,10 @@ func (b Batch) unpack(maxBytes int, walk func(*fieldReader) error) error {
 	return unpackKept(codec, packed, maxBytes, walk)
 }
 
-func unpackInTurn(codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
-	among.take()
-	defer among.give()
+// unpack unpacks a body in one of the turns.
+func (t *turns) unpack(codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
+	t.take()
+	defer t.give()
 	return unpackKept(codec, packed, maxBytes, walk)
 }
 

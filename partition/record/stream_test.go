@@ -115,9 +115,9 @@ func TestManyBombsTakeLittleMemory(t *testing.T) {
 }
 
 func validateAtOnce(t *testing.T, bomb Batch, bombs int, bytesMax int64) {
-	defer func(t *turns) { among = t }(among)
-	among = newTurns(16) // however many cores there are
-	runtime.GC()         // twice, which empties the pools
+	defer func(t, dense *turns) { among, amongDense = t, dense }(among, amongDense)
+	among, amongDense = newTurns(16), newTurns(8) // however many cores there are
+	runtime.GC()                                  // twice, which empties the pools
 	runtime.GC()
 	var before, during runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -316,6 +316,29 @@ func TestUnpackedBytesAreCounted(t *testing.T) {
 			t.Errorf("%s (%v) costs %d bytes, want %d", b.Codec(), err, cost, want)
 		}
 	}
+}
+
+// However many small batches unpack to much, an ordinary one does not wait for them.
+func TestOrdinaryBatchOvertakesBombs(t *testing.T) {
+	bomb := build(t, Builder{Codec: Gzip}, Record{Timestamp: now, Value: make([]byte, 1<<20)})
+	ordinary := build(t, Builder{Codec: Gzip}, some()...)
+	synctest.Test(t, func(t *testing.T) {
+		unpacked := make(chan struct{})
+		defer close(unpacked)
+		for range 8 + runtime.GOMAXPROCS(0) {
+			go bomb.unpack(64<<20, func(f *fieldReader) error {
+				_, err := checkBody(f, bomb, wide(64<<20), now)
+				if err == nil {
+					<-unpacked // it keeps its turn, as if it took long
+				}
+				return err
+			})
+		}
+		synctest.Wait()
+		if _, err := Validate(ordinary, wide(64<<20), now); err != nil { // where it waits, synctest finds a deadlock
+			t.Error(err)
+		}
+	})
 }
 
 // A request with many batches gives its turn and asks for the next at once. It must not overtake a waiting request.
