@@ -15,6 +15,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/go-kit/log/level"
 
+	"troupe/actors"
 	"troupe/actors/api"
 )
 
@@ -24,11 +25,13 @@ const (
 	bytesMax    = 64 << 20
 )
 
-// A request of smallBytes waits for the memory of no other connection, unless it unpacks to more than
-// smallUnpackedBytes.
+// A request is small where it has at most smallBytes, and weighs at most smallWeight: about a thousand things. It never
+// waits for the memory of larger ones. Up to freeWeight it waits for none at all. Each connection may take that much,
+// so it is no more than twice what a connection takes anyway.
 const (
-	smallBytes         = 64 << 10
-	smallUnpackedBytes = 2 << 20
+	smallBytes  = 64 << 10
+	smallWeight = 2 << 20
+	freeWeight  = 128 << 10
 )
 
 // A conn is a connection with its two goroutines.
@@ -52,9 +55,9 @@ type conn struct {
 	closing  bool // after what is in out
 	over     bool // nothing is counted any more
 	reason   string
-	// What it holds of the node's memory: credits of both kinds for the request that is read, for those that are
-	// served, for those that wait for other clients, and for answers that are not written.
-	reading, finishing, serving, waiting, unsent int
+	// What it holds of the node's memory: credits of both kinds for the request that is read, for the small and the
+	// large ones that are served, for those that wait for other clients, and for answers that are not written.
+	reading, finishing, small, large, waiting, unsent int
 	// Since when the request that is read, and the answers, have made no progress, and how much of the latter was
 	// written since. And since when no byte of them was.
 	slow, slowAnswers time.Time
@@ -123,7 +126,7 @@ func bytesOf(pieces [][]byte) (n int) {
 	return n
 }
 
-// Parked is called by the session's actor. As much as a small request takes may always wait on a connection.
+// Parked is called by the session's actor. As much as freeWeight may always wait on a connection.
 func (c *conn) Parked(r *api.Request) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,7 +136,7 @@ func (c *conn) Parked(r *api.Request) bool {
 	c.giveBack(r)
 	c.changed.Broadcast()
 	waits := r.Weight / 2 // the rest was garbage
-	if c.waiting+waits > smallUnpackedBytes/2 && c.l.waiting.IsShort() {
+	if c.waiting+waits > freeWeight/2 && c.l.waiting.IsShort() {
 		return false
 	}
 	r.Waits = waits
@@ -152,11 +155,20 @@ func (c *conn) dismiss(r *api.Request) {
 }
 
 func (c *conn) giveBack(r *api.Request) {
-	c.serving -= r.Held
+	credits, held := c.creditsFor(r)
+	*held -= r.Held
 	c.waiting -= r.Waits
-	c.l.requests.Give(r.Held)
+	credits.Give(r.Held)
 	c.l.waiting.Give(r.Waits)
 	r.Held, r.Waits = 0, 0
+}
+
+// creditsFor returns the credits with which a request is served, and how many of them the connection holds.
+func (c *conn) creditsFor(r *api.Request) (*actors.Credits, *int) {
+	if r.Size <= smallBytes && r.Weight <= smallWeight {
+		return c.l.small, &c.small
+	}
+	return c.l.large, &c.large
 }
 
 // Close may be called by anyone, any number of times; the first reason counts.
@@ -186,27 +198,28 @@ func (c *conn) note(reason string) {
 	}
 }
 
-// awaitRoom waits until the connection has room for one more request of a length. While the node's memory is short, a
-// small one waits until its connection holds little. It returns false where the connection is over.
+// awaitRoom waits until the connection has room for one more request of a length. While small requests are short
+// of memory, such a one waits until its connection holds little. It returns false where the connection is over.
 func (c *conn) awaitRoom(length int) bool {
-	alone := length <= smallBytes && c.l.requests.IsShort()
+	alone := length <= smallBytes && c.l.small.IsShort()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for !c.closing && c.inFlight > 0 &&
-		(c.inFlight >= requestsMax || c.cost >= bytesMax || alone && c.serving+length > smallBytes) {
+		(c.inFlight >= requestsMax || c.cost >= bytesMax || alone && c.small+length > smallBytes) {
 		c.changed.Wait()
 	}
 	return !c.closing
 }
 
 // admit waits until the node has memory for a request to be decoded and served, and gives back what was borrowed to
-// read it. A small one does not wait. It returns false where the connection is over.
+// read it. It returns false where the connection is over.
 func (c *conn) admit(r *api.Request) bool {
-	if r.Size <= smallBytes && r.Weight <= smallUnpackedBytes {
-		c.l.requests.Take(r.Weight)
+	credits, held := c.creditsFor(r)
+	if credits == c.l.small && r.Weight <= freeWeight {
+		credits.Take(r.Weight)
 	} else {
 		c.progress(time.Time{}) // it waits for others now
-		if !c.l.requests.Await(r.Weight, c.ended) {
+		if !credits.Await(r.Weight, c.ended) {
 			return false
 		}
 		c.release()
@@ -214,7 +227,7 @@ func (c *conn) admit(r *api.Request) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r.Held = r.Weight
-	c.serving += r.Held
+	*held += r.Held
 	return true
 }
 

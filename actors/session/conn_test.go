@@ -61,7 +61,7 @@ func TestLateAnswer(t *testing.T) {
 	c.Answered(r, [][]byte{make([]byte, 50)})
 	late := &api.Request{API: &api.API{Key: kmsg.Metadata}, Size: 10, Held: 10}
 	c.Parked(late)
-	if answers, requests := l.answers().Used(), l.requests.Used(); answers != 0 || requests != 0 {
+	if answers, requests := l.answers().Used(), l.small.Used()+l.large.Used(); answers != 0 || requests != 0 {
 		t.Errorf("%d bytes of answers and %d of requests are taken by nobody", answers, requests)
 	}
 }
@@ -105,11 +105,11 @@ func TestWaitingRequests(t *testing.T) {
 		t.Error("a large one waits when there is no memory left")
 	}
 	for range 2 {
-		if !second.Parked(request(1 << 20)) {
+		if !second.Parked(request(freeWeight / 2)) {
 			t.Error("a small one of another connection does not wait")
 		}
 	}
-	if second.Parked(request(1 << 20)) {
+	if second.Parked(request(freeWeight / 2)) {
 		t.Error("any number of small ones of a connection wait")
 	}
 	first.Answered(large, nil)
@@ -210,9 +210,9 @@ func TestGrowingRequestsAreBounded(t *testing.T) {
 	l.reading.Give(clients * firstBuffer) // so that all can begin
 	frame := kmsg.NewRequestFormatter().AppendRequest(nil, joining(size), 1)
 	waits := make(chan struct{}, 2*clients)
-	l.requests.OnShort(func() { waits <- struct{}{} })
+	l.large.OnShort(func() { waits <- struct{}{} })
 	l.finishing.OnShort(func() { waits <- struct{}{} })
-	l.requests.Take(1 << 20) // what is whole keeps its buffer
+	l.large.Take(1 << 20) // what is whole keeps its buffer
 	var conns []net.Conn
 	for range clients {
 		c := dial(t, l)
@@ -239,7 +239,7 @@ func TestGrowingRequestsAreBounded(t *testing.T) {
 	if used := l.reading.Used() + l.finishing.Used(); used > l.o.QueuedBytesMax+2*size {
 		t.Errorf("requests that are read take %d bytes", used)
 	}
-	l.requests.Give(1 << 20)
+	l.large.Give(1 << 20)
 	answered.Wait()
 	l.reading.Take(clients * firstBuffer)
 	if used := l.reading.Used() + l.finishing.Used(); used != 0 {
@@ -391,8 +391,8 @@ func TestUnreadAnswersAreCut(t *testing.T) {
 func TestLargeRequestsWait(t *testing.T) {
 	l := testListener(t)
 	short := make(chan struct{}, 1)
-	l.requests.OnShort(func() { short <- struct{}{} })
-	l.requests.Take(1 << 20)
+	l.large.OnShort(func() { short <- struct{}{} })
+	l.large.Take(1 << 20)
 	many := kmsg.NewPtrDescribeGroupsRequest()
 	many.Groups = make([]string, 10_000) // in 20 kB
 	done := make(chan struct{})
@@ -412,7 +412,34 @@ func TestLargeRequestsWait(t *testing.T) {
 		t.Error("there is no memory, and a request was decoded that takes 10 MB")
 	default:
 	}
-	l.requests.Give(1 << 20)
+	l.large.Give(1 << 20)
+	<-done
+}
+
+// Small requests that name many things take no more together than their credits, however many connections there are.
+// They wait only for each other, and those that name few for nobody.
+func TestHeavySmallRequestsWait(t *testing.T) {
+	l := testListener(t)
+	heavy := kmsg.NewPtrDescribeGroupsRequest()
+	heavy.Groups = make([]string, 900)
+	l.large.Take(1 << 20)
+	ask(t, dial(t, l), heavy)
+
+	short, done := make(chan struct{}, 1), make(chan struct{})
+	l.small.OnShort(func() { short <- struct{}{} })
+	l.small.Take(1 << 20)
+	c := dial(t, l)
+	go func() {
+		defer close(done)
+		ask(t, c, heavy)
+	}()
+	select {
+	case <-short:
+	case <-done:
+		t.Error("there is no memory, and a request was decoded that takes a megabyte")
+	}
+	ask(t, dial(t, l), joining(60_000))
+	l.small.Give(1 << 20)
 	<-done
 }
 
@@ -433,11 +460,11 @@ func TestResets(t *testing.T) {
 		}
 		c.Close()
 	}
-	isBusy := func() bool { return l.Count() > 0 || l.answers().Used() != 0 || l.requests.Used() != 0 }
+	isBusy := func() bool { return l.Count() > 0 || l.answers().Used() != 0 || l.small.Used()+l.large.Used() != 0 }
 	for deadline := time.Now().Add(time.Minute); isBusy(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d connections, %d bytes of answers and %d of requests are left",
-				l.Count(), l.answers().Used(), l.requests.Used())
+				l.Count(), l.answers().Used(), l.small.Used()+l.large.Used())
 		}
 	}
 }
@@ -471,7 +498,7 @@ func TestAnswerBeforeItsTurn(t *testing.T) {
 			t.Fatal("an answer that waits for its turn takes nothing")
 		}
 	}
-	if requests := l.requests.Used(); requests < size || requests >= 2*size {
+	if requests := l.small.Used() + l.large.Used(); requests < size || requests >= 2*size {
 		t.Errorf("one request of %d bytes is served, and %d are taken", size, requests)
 	}
 }
