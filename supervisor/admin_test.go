@@ -48,7 +48,7 @@ func atSocket(t *testing.T, dir string) *http.Client {
 // The admin port shows what there is to watch, and changes nothing. A page whose name means 127.0.0.1 gets no more than
 // machines that watch this one do, and so does another machine.
 func TestAdminPort(t *testing.T) {
-	n := troupetest.Start(t)
+	n := troupetest.Start(t, "admin.hosts=troupe.example")
 	c := client(t, n, kgo.AllowAutoTopicCreation(), byHand())
 	publish(t, c, "orders", 1, 0, 10)
 	port := "http://" + n.AdminAddr()
@@ -76,6 +76,10 @@ func TestAdminPort(t *testing.T) {
 			want {
 			t.Errorf("a page asks for %s: %d %s", path, status, body)
 		}
+	}
+	if status, body := asked(t, http.DefaultClient, http.MethodGet, port+"/tree", "troupe.example:9644"); status !=
+		http.StatusOK {
+		t.Errorf("a host of admin.hosts: %d %s", status, body)
 	}
 	for path, method := range map[string]string{
 		"/partitions/recover?all=true": http.MethodPost, "/partitions/lost": http.MethodGet,

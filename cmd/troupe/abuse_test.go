@@ -4,14 +4,18 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"crypto/rand"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,8 +44,18 @@ import (
 // where it is above six times. Where the machine is noisy the ratio says little: a p99 alone above 2 ms tells of that.
 func TestAbuse(t *testing.T) {
 	seconds := envNumber(t, "ABUSE_SECONDS", 3)
+	secret, link := filepath.Join(t.TempDir(), "secret"), freeAddresses(t, 1)[0]
+	if err := os.WriteFile(secret, []byte(rand.Text()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	server := launch(t, anyPorts(t.TempDir(), "--link", link, "--seeds", link, "--set", "link.secret.file="+secret)...)
 	attacks := abuses(t)
-	server := launch(t, anyPorts(t.TempDir())...)
+	maps.Copy(attacks, strangers(link, server.admin))
+	only := os.Getenv("ABUSE_ONLY")
+	maps.DeleteFunc(attacks, func(name string, _ abuse) bool { return !strings.Contains(name, only) })
+	if len(attacks) == 0 {
+		t.Fatal("no abuse has ABUSE_ONLY in its name")
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Duration(seconds)*time.Second+3*time.Minute)
 	defer cancel()
 	client, err := kgo.NewClient(kgo.SeedBrokers(server.kafka))
@@ -71,6 +85,7 @@ func TestAbuse(t *testing.T) {
 	before, during, most := p99(alone), p99(abused), server.memory(t)
 	t.Logf("p99 of the healthy client: %v alone, %v under abuse, %.1f times; %d MB of memory",
 		before, during, during.Seconds()/before.Seconds(), most>>20)
+	t.Logf("its slowest answer: %v alone, %v under abuse", slices.Max(alone), slices.Max(abused))
 	if ratio := during.Seconds() / before.Seconds(); os.Getenv("ABUSE_P99") != "" {
 		verdict := "ok"
 		if ratio > 2 {
@@ -80,10 +95,13 @@ func TestAbuse(t *testing.T) {
 		if ratio > 6 {
 			t.Error("missed by more than three times")
 		}
+		if slices.Max(abused) > 3*100*time.Millisecond {
+			t.Error("an answer should come within 100 ms, and one has taken more than three times that")
+		}
 	}
 
 	memoryMax := 800 << 20
-	if os.Getenv("ABUSE_ONLY") != "" {
+	if only != "" {
 		memoryMax = 400 << 20
 	}
 	if most > memoryMax {
@@ -101,16 +119,13 @@ func TestAbuse(t *testing.T) {
 // abuseTurn is as long as the slowest abuse takes with its pause.
 const abuseTurn = 12 * time.Second
 
-// throw keeps up the attacks that ABUSE_ONLY names while a function runs.
+// throw keeps up attacks while a function runs.
 func throw(t *testing.T, attacks map[string]abuse, address string, meanwhile func()) {
 	var attackers sync.WaitGroup
 	defer attackers.Wait()
 	over, stop := context.WithCancel(t.Context())
 	defer stop()
 	for name, attack := range attacks {
-		if !strings.Contains(name, os.Getenv("ABUSE_ONLY")) {
-			continue
-		}
 		for range attack.connections {
 			attackers.Go(func() {
 				for over.Err() == nil {
@@ -307,7 +322,7 @@ func abuses(t *testing.T) map[string]abuse {
 			return err
 		}}
 	}
-	// held sends bytes and then nothing, until the test is over.
+	// held sends bytes and then nothing, until the turn is over.
 	held := func(connections int, b []byte) abuse {
 		return abuse{connections, often, func(ctx context.Context, address string) error {
 			c, err := dialRaw(address)
@@ -430,6 +445,40 @@ func abuses(t *testing.T) map[string]abuse {
 		return nil
 	}}
 	return all
+}
+
+// strangers are the abuses of the link and of the admin port.
+func strangers(link, admin string) map[string]abuse {
+	return map[string]abuse{
+		"a stranger's TLS handshake at the link": {10, often, func(ctx context.Context, _ string) error {
+			c, err := (&tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}).DialContext(ctx, "tcp", link)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			defer context.AfterFunc(ctx, func() { c.Close() })()
+			_, _ = c.Write(make([]byte, 1000))
+			_, err = io.Copy(io.Discard, c)
+			return err
+		}},
+		"a stranger's page at the admin port": {10, often, func(ctx context.Context, _ string) error {
+			url := "http://" + admin + "/partitions/recover?all=true"
+			q, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
+			if err != nil {
+				return err
+			}
+			q.Host, q.Close = "evil.example", true
+			a, err := http.DefaultTransport.RoundTrip(q)
+			if err != nil {
+				return err
+			}
+			defer a.Body.Close()
+			if a.StatusCode != http.StatusMisdirectedRequest {
+				return errors.New(a.Status)
+			}
+			return nil
+		}},
+	}
 }
 
 // packed makes a batch of one record out of a body that is compressed already, with a header that fits.
