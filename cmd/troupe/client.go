@@ -48,8 +48,9 @@ func (b *broker) connect(ctx context.Context, o ...kgo.Opt) (*kgo.Client, error)
 	if !first.hasController { // what needs one is tried for half a minute
 		b.c.hint(errNoController.Error())
 	}
+	b.c.warnOfSilent(first.silent())
 	b.lookout = newLookout(b.c)
-	b.lookout.reached = first.reached
+	b.lookout.tried = first.tried
 	// Not the others: a client begins with any of its seeds, and waits 20 seconds for one that is frozen.
 	return newClient(first.address, append(o, kgo.WithHooks(b.lookout))...)
 }

@@ -2,8 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -59,11 +57,7 @@ so, or no node answers. Other partitions that lack replicas do not change it.`,
 		if err != nil {
 			return failed(err)
 		}
-		if len(a.silent) > 0 {
-			fmt.Fprintf(c.err,
-				"troupe: no node answers from here at %s, where others send clients. Unless it is down:\n%s\n",
-				strings.Join(a.silent, ", "), addressHint)
-		}
+		c.warnOfSilent(a.silent)
 		s := a.status()
 		if c.json {
 			err = c.line(s)

@@ -47,6 +47,7 @@ func (t *task) run(
 	defer nodes.Close()
 	a, err := nodes.ask(ctx)
 	if err == nil {
+		t.b.c.warnOfSilent(a.silent)
 		err = a.tellsWhoHasWhat()
 	}
 	if err == nil {

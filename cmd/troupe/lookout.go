@@ -33,8 +33,8 @@ func lookOften(ctx context.Context, look func(now time.Time)) {
 // A lookout tells a person which brokers don't answer. A client by itself tries them again without a word, and one that
 // waits for records does so for ever. It is a hook of the client.
 type lookout struct {
-	c       *console
-	reached string // an advertised address at which a broker has answered before the client was made
+	c     *console
+	tried map[string]error // answer.tried: what a person knows from before the client was made
 
 	mu     sync.Mutex
 	silent map[int32]bool   // whether the newest connection with a broker failed, by the broker's id
@@ -72,9 +72,16 @@ func (l *lookout) OnBrokerE2E(m kgo.BrokerMetadata, _ int16, e kgo.BrokerE2E) {
 
 // note takes down whether a broker answers; an error names its address.
 func (l *lookout) note(m kgo.BrokerMetadata, err error) {
+	if m.NodeID < 0 { // a seed, whose broker has an id as well
+		return
+	}
 	silent, known := l.silent[m.NodeID]
+	if why, ok := l.tried[addressOf(m.Host, m.Port)]; ok && !known {
+		silent, known = why != nil, true
+		l.silent[m.NodeID] = silent
+	}
 	switch {
-	case m.NodeID < 0, known && silent == (err != nil): // a seed, whose broker has an id as well, or no news
+	case known && silent == (err != nil): // no news
 		return
 	case l.closed, l.hushed, errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed): // the command ends
 		return
@@ -83,7 +90,7 @@ func (l *lookout) note(m kgo.BrokerMetadata, err error) {
 	switch {
 	case err == nil && known:
 		fmt.Fprintf(l.c.err, "troupe: the broker at %s answers again\n", addressOf(m.Host, m.Port))
-	case err != nil && (known || addressOf(m.Host, m.Port) == l.reached):
+	case err != nil && known:
 		fmt.Fprintf(l.c.err, "troupe: no broker answers any more at %v; it is tried again\n", err)
 	case err != nil:
 		fmt.Fprintf(l.c.err,

@@ -23,8 +23,10 @@ type answer struct {
 	address       string   // where it was asked
 	cluster       string   // its cluster id
 	named         []string // the addresses that it gives to clients, of all brokers
-	reached       string   // one of these at which a broker has answered; checkNamed sets it
 	hasController bool
+	// tried says for each named address why no broker answers there, nil where one does. checkNamed fills it, where one
+	// does at all.
+	tried map[string]error
 }
 
 // firstAnswer asks the brokers that the command was told of.
@@ -62,8 +64,9 @@ func (b *broker) askFirst(ctx context.Context, addresses []string) (*answer, err
 
 // An attempt is the answer at an address, or why there is none.
 type attempt struct {
-	*answer
-	err error
+	address string
+	answer  *answer
+	err     error
 }
 
 // askAtEach asks the brokers at some addresses, all at once. The channel gets one attempt for each address.
@@ -72,7 +75,7 @@ func askAtEach(ctx context.Context, addresses []string) <-chan attempt {
 	for _, address := range addresses {
 		go func() {
 			a, err := askAt(ctx, address)
-			results <- attempt{a, err}
+			results <- attempt{address, a, err}
 		}()
 	}
 	return results
@@ -113,30 +116,50 @@ func unreached(address string, err error) error {
 // checkNamed checks the addresses that a broker gives to clients: its own cluster must answer at one of them, and
 // another cluster at none (errOtherCluster). Once one has answered, the rest have noticedWithin: a node may be frozen.
 func (b *broker) checkNamed(ctx context.Context, a *answer) error {
-	reached := a
+	first := a
 	if len(a.named) > 0 && !slices.Contains(a.named, a.address) {
 		var err error
-		if reached, err = b.askFirst(ctx, a.named); err != nil {
+		if first, err = b.askFirst(ctx, a.named); err != nil {
 			return fmt.Errorf("the broker at %s answers, but sends clients to an address that can't be reached from "+
 				"here: %w\n%s",
 				a.address, err, addressHint)
 		}
 	}
-	a.reached = reached.address
 	ctx, cancel := context.WithTimeout(ctx, noticedWithin)
 	defer cancel()
-	rest := slices.DeleteFunc(slices.Clone(a.named), func(address string) bool { return address == reached.address })
-	results := askAtEach(ctx, rest)
+	rest := slices.DeleteFunc(slices.Clone(a.named), func(address string) bool { return address == first.address })
+	attempts, results := []attempt{{first.address, first, nil}}, askAtEach(ctx, rest)
 	for range rest {
-		if r := <-results; r.err == nil && r.cluster != a.cluster {
-			reached = r.answer
+		attempts = append(attempts, <-results)
+	}
+	a.tried = map[string]error{}
+	for _, r := range attempts {
+		if a.tried[r.address] = r.err; r.err == nil && r.answer.cluster != a.cluster {
+			return fmt.Errorf("%w: the broker at %s is of cluster %s, but sends clients to %s, where cluster %s "+
+				"answers\n%s", errOtherCluster, a.address, a.cluster, r.address, r.answer.cluster, addressHint)
 		}
 	}
-	if reached.cluster != a.cluster {
-		return fmt.Errorf("%w: the broker at %s is of cluster %s, but sends clients to %s, where cluster %s "+
-			"answers\n%s", errOtherCluster, a.address, a.cluster, reached.address, reached.cluster, addressHint)
-	}
 	return nil
+}
+
+// silent says of each named address at which no broker has answered, why.
+func (a *answer) silent() (reasons []string) {
+	for _, address := range a.named {
+		if err := a.tried[address]; err != nil {
+			reasons = append(reasons, err.Error())
+		}
+	}
+	return reasons
+}
+
+// warnOfSilent tells a person of the addresses at which no broker answers, where there are any. A command that does not
+// need them goes on, but its cluster's clients will.
+func (c *console) warnOfSilent(addresses []string) {
+	if len(addresses) > 0 {
+		fmt.Fprintf(c.err,
+			"troupe: no node answers from here at %s, where others send clients. Unless it is down:\n%s\n",
+			strings.Join(addresses, ", "), addressHint)
+	}
 }
 
 var errOtherCluster = errors.New("nothing was done")

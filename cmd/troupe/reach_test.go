@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -40,6 +41,25 @@ func TestUnreachableAddress(t *testing.T) {
 		}
 		if code == exitOK && !strings.Contains(out, "1     "+nowhere+"  -     live   controller") {
 			t.Errorf("%s prints %s", command, out)
+		}
+	}
+}
+
+// Of three nodes one has such an address. Commands that do not need it go on, and say so once.
+func TestOneUnreachableAddress(t *testing.T) {
+	nowhere := freeAddresses(t, 1)[0]
+	c := newCluster(t, 2)
+	c.start(1, 2)
+	third := launch(t, anyPorts(t.TempDir(), "--node-id", "3", "--link", "127.0.0.1:0",
+		"--seeds", strings.Join(c.seeds, ","), "--set", "advertised.address="+nowhere)...)
+	eventually(t, "node 1 names the third", func() bool {
+		a, err := askAt(t.Context(), c.kafka[0])
+		return err == nil && slices.Contains(a.named, nowhere)
+	})
+	for _, command := range []string{"topic list", "cluster rebalance", "cluster status"} {
+		code, out, stderr := troupe(t, "", append(strings.Fields(command), "-b", c.kafka[0])...)
+		if code != exitOK || strings.Count(stderr, nowhere) != 1 || !strings.Contains(stderr, addressHint) {
+			t.Errorf("%s ends with %d: %s%s\nthe third says: %s", command, code, out, stderr, third.log)
 		}
 	}
 }
