@@ -270,8 +270,8 @@ func detail(err error) *string {
 // onlyOnce leaves out what a request names again: a few bytes may have a large answer, and would have it as often as
 // they are repeated. Null, which means all, stays null.
 //
-// The table is not a map, which took a fifth of the time of a request with 60,000 names, and is scanned by the
-// collector. Its seed is random, so no client can choose names that collide.
+// A map took a fifth of the time of a request with 60,000 names, and the collector has to scan it. The table's
+// seed is random, so no client can choose names that collide.
 func onlyOnce[T any, K comparable](named []T, key func(T) K) []T {
 	if len(named) < 2 {
 		return named

@@ -44,7 +44,7 @@ type partitions struct {
 	departing bool
 	orphans   []kafka.PartitionNumber
 	seen      topology.Nodes // at which the replicas were last asked to look
-	// follows says that the last reconcile took its view for the followed one: it was not Damaged, and had this folder.
+	// follows says that the last reconcile made its view the followed one: it was not Damaged, and had this folder.
 	follows bool
 	// untold are the internal partitions whose coordinators here have not heard of that view. reconcile names them
 	// all, and tellCoordinators takes out those that the view has led here.
