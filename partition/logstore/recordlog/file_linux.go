@@ -14,6 +14,13 @@ func bypassPageCache(f vfs.File) {
 	}
 }
 
+// isCached tells whether a byte of a file can be read without the disk; false where the system does not say.
+func isCached(f vfs.File, offset int64) bool {
+	var b [1]byte
+	n, err := unix.Preadv2(int(f.Fd()), [][]byte{b[:]}, offset, unix.RWF_NOWAIT)
+	return err == nil && n == 1
+}
+
 // allocate makes a file so long, with space for all of it. Unlike vfs.File.Preallocate it sets the size, too: a write
 // that changes the size makes its sync wait for the file system's journal.
 func allocate(f vfs.File, bytes int64) error {

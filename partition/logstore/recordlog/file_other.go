@@ -12,6 +12,8 @@ import (
 
 func bypassPageCache(vfs.File) {}
 
+func isCached(vfs.File, int64) bool { return false }
+
 func allocate(vfs.File, int64) error { return errors.ErrUnsupported }
 
 func truncate(vfs.File, int64) error { return errors.ErrUnsupported }
