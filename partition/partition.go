@@ -189,6 +189,7 @@ func (p *Partition) Ready(now time.Time) Effects {
 
 func (p *Partition) write(w *consensus.Write) *LogWrite {
 	out := &LogWrite{Write: Write{Partition: p.o.Number, Entries: w.Entries, Hard: w.Hard, Sync: w.Sync}, raft: w}
+	out.ReadLate = p.tail.overflows
 	if w.Snapshot != nil {
 		p.install(out)
 	}

@@ -167,6 +167,9 @@ type Write struct {
 	// Sync is false where nothing of the write must survive a crash (a commit index alone, or nothing at all).
 	// Such a write is still reported in its turn, after all earlier ones are durable.
 	Sync bool
+	// ReadLate is a hint: no consumer keeps up with the partition, so these entries are likely to be read from the
+	// store, if at all.
+	ReadLate bool
 	// Done is called once, from a goroutine of the store, when the write is durable (nil) or never will be.
 	// It must not block.
 	Done func(error)

@@ -43,6 +43,10 @@ type tail struct {
 	indexes []consensus.Index
 	added   []int64 // when, in nanoseconds since 1970
 	bytes   int64
+	// fetched is the offset behind the furthest batch that was read from here. overflows says that the batch which a
+	// leader last dropped for want of room lay beyond that: whoever reads it will do so from the store.
+	fetched   kafka.Offset
+	overflows bool
 }
 
 // add appends a batch, and drops the oldest ones for which there is no room.
@@ -58,6 +62,7 @@ func (t *tail) add(now time.Time, index consensus.Index, b record.Batch, leads b
 		if leads {
 			t.budget.held.Store(now.UnixNano() - t.added[0])
 		}
+		t.overflows = leads && t.batches[0].BaseOffset() >= t.fetched
 		t.drop(1)
 	}
 }
@@ -92,6 +97,9 @@ func (t *tail) read(o, upto kafka.Offset, maxBytes int) (batches []record.Batch,
 			break
 		}
 		to++
+	}
+	if to > from {
+		t.fetched = max(t.fetched, t.batches[to-1].NextOffset())
 	}
 	return append([]record.Batch(nil), t.batches[from:to]...), true
 }

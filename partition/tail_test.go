@@ -52,6 +52,33 @@ func TestAFollowerKeepsLess(t *testing.T) {
 	}
 }
 
+// The store is told where batches leave a leader's tail that nobody has read, and no longer once somebody keeps up.
+func TestTailOverflows(t *testing.T) {
+	p := &Partition{tail: tail{budget: NewTails(0)}} // it keeps one batch
+	next := kafka.Offset(0)
+	add := func(leads bool) (isReadLate bool) {
+		w := record.Builder{}
+		w.Add(record.Record{Value: make([]byte, tailBytesMin)})
+		b := build(t, &w)
+		b.Stamp(next, 1)
+		next++
+		p.tail.add(time.Time{}, consensus.Index(next), b, leads)
+		return p.write(&consensus.Write{}).ReadLate
+	}
+	if add(true) {
+		t.Error("it overflows with its first batch")
+	}
+	if !add(true) {
+		t.Error("a batch is dropped that nobody has read, and the store is not told")
+	}
+	if p.tail.read(next-1, next, 1); add(true) {
+		t.Error("it overflows though a consumer keeps up")
+	}
+	if add(false) {
+		t.Error("a follower's overflows")
+	}
+}
+
 // A reader gets no batch that begins where it may not read any more.
 func TestTailEndsWhereAReaderMayRead(t *testing.T) {
 	kept := tail{budget: NewTails(1 << 20)}

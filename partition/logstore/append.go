@@ -152,7 +152,7 @@ func (s *Store) writeGroups() {
 }
 
 func (s *Store) write(g *group, hards framer) (err error) {
-	frames, bytes := make([]recordlog.Frame, 0, len(g.requests)), 0
+	frames, bytes, late := make([]recordlog.Frame, 0, len(g.requests)), 0, 0
 	for i := range g.requests {
 		r, first := &g.requests[i], len(frames)
 		if r.seals {
@@ -167,13 +167,17 @@ func (s *Store) write(g *group, hards framer) (err error) {
 		if err := s.writer.Append(r.frames); err != nil {
 			return err
 		}
-		bytes += r.bytes()
+		n := r.bytes()
+		if bytes += n; r.write != nil && r.write.ReadLate {
+			late += n
+		}
 	}
 	if g.end, err = s.writer.Flush(); len(frames) == 0 {
 		return err
 	}
 	s.room.wrote(bytes)
 	s.noteSmall(bytes)
+	s.noteLate(bytes, late)
 	if s.o.OnGroup != nil {
 		s.o.OnGroup(len(g.requests), bytes)
 	}
@@ -198,6 +202,20 @@ func (s *Store) noteSmall(bytes int) {
 	if s.unfilled += bytes; s.unfilled >= fillAfterBytes {
 		s.unfilled = 0
 		wake(s.fillDue)
+	}
+}
+
+// noteLate is told of each group that is written, and how many of its bytes are to be read late (partition.Write). The
+// next files go through the page cache while that is more than a quarter of all bytes: a node with three replicas leads
+// a third. It costs a quarter more CPU, and consumers then read at the speed of memory and not at that of the disk.
+// Small groups count against it, because their sync takes about half as long again through the page cache.
+func (s *Store) noteLate(bytes, late int) {
+	if bytes < smallGroupBytes {
+		late = 0
+	}
+	enough := int(s.records.FileBytes() / 16)
+	if s.late = min(max(0, s.late+4*late-bytes), enough); s.late == enough {
+		s.records.NoteReader(s.writer.End())
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
 
+	"troupe/partition"
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
 )
@@ -94,6 +95,12 @@ func (fs directFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, _ ...vfs.
 	return directFile{f, func(is bool) { fs.isDirect.Store(filepath.Base(name), is) }}, nil
 }
 
+func (fs directFS) isNewestDirect(s *Store) bool {
+	files := s.records.Files(0)
+	is, _ := fs.isDirect.Load(files[len(files)-1].Name())
+	return is.(bool)
+}
+
 func (f directFile) WriteAt(b []byte, at int64) (int, error) {
 	flags, _ := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)
 	f.note(flags&unix.O_DIRECT != 0)
@@ -105,11 +112,7 @@ func TestPageCacheFileByFile(t *testing.T) {
 	fs := directFS{vfs.Default, &sync.Map{}}
 	s := open(t, in(t.TempDir(), fs))
 	defer s.Close()
-	isNewestDirect := func() bool {
-		files := s.records.Files(0)
-		is, _ := fs.isDirect.Load(files[len(files)-1].Name())
-		return is.(bool)
-	}
+	isNewestDirect := func() bool { return fs.isNewestDirect(s) }
 	const bytes = 60_000 // a file each
 	if writeBatches(t, s, 1, 1, 20, bytes); !isNewestDirect() {
 		t.Skip("skipped: this file system has no O_DIRECT")
@@ -126,5 +129,39 @@ func TestPageCacheFileByFile(t *testing.T) {
 	}
 	if writeBatches(t, s, 1, 30, 30, bytes); !isNewestDirect() {
 		t.Error("the page cache is filled though nobody reads any more")
+	}
+}
+
+// Files go through the page cache where more than a quarter of what comes is to be read late, in large groups.
+func TestPageCacheForLateReaders(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		bytes, every int // of a write; which of them are read late
+		isDirect     bool
+	}{
+		{"a fifth", smallGroupBytes, 5, true}, {"a third", smallGroupBytes, 3, false},
+		{"all, in small groups", smallGroupBytes / 2, 1, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			fs := directFS{vfs.Default, &sync.Map{}}
+			o := in(t.TempDir(), fs)
+			o.FileBytes = 4 << 20
+			s := open(t, o)
+			defer s.Close()
+			for i := range 10 << 20 / c.bytes {
+				e := consensus.Entry{Index: consensus.Index(i + 1), Term: 1, Kind: consensus.Command}
+				e.Data = make([]byte, c.bytes)
+				w := &partition.Write{Partition: 1, Entries: []consensus.Entry{e}, ReadLate: i%c.every == 0}
+				if err := s.awaitRequest(request{write: w}); err != nil {
+					t.Fatal(err)
+				}
+				if i == 0 && !fs.isNewestDirect(s) {
+					t.Skip("skipped: this file system has no O_DIRECT")
+				}
+			}
+			if got := fs.isNewestDirect(s); got != c.isDirect {
+				t.Errorf("O_DIRECT is used: %v", got)
+			}
+		})
 	}
 }

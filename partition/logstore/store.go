@@ -80,6 +80,7 @@ type Store struct {
 	flying   atomic.Int32 // groups that are written and not reported
 	fillDue  chan struct{}
 	unfilled int // bytes of small groups since that was woken
+	late     int // how far recent groups speak for the page cache; see noteLate
 	saveDue  chan struct{}
 	saving   sync.Mutex // held while the index is saved
 
