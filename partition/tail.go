@@ -31,7 +31,7 @@ func (t *Tails) Held() time.Duration { return time.Duration(t.held.Load()) }
 // A replica keeps so much at most, and at least tailBytesMin while the node is over its budget. A follower is read by
 // few, the consumers of its rack (KIP-392), and a node follows twice as many partitions as it leads.
 const (
-	leaderTailBytesMax   = 16 << 20
+	leaderTailBytesMax   = 14 << 20
 	followerTailBytesMax = 4 << 20
 	tailBytesMin         = 64 << 10
 )

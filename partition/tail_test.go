@@ -16,7 +16,7 @@ func TestTailsShareABudget(t *testing.T) {
 		batch, batches, holds int
 	}{
 		{"all of them", 1 << 30, 1 << 20, 5, 5},
-		{"no more than it may", 1 << 30, 1 << 20, 20, 16},
+		{"no more than it may", 1 << 30, 1 << 20, 20, 14},
 		{"the least once the node is over its budget", 1 << 10, 100 << 10, 20, 1},
 		{"one batch however large", 1 << 30, 17 << 20, 3, 1},
 	} {

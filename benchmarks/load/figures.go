@@ -228,7 +228,7 @@ func consumeHot(e *turn, c *cluster.Cluster) error {
 	if err := fresh(c, hot); err != nil {
 		return err
 	}
-	const hotBatches, passes = 15, 16
+	const hotBatches, passes = 14, 17
 	if err := pump(c, hot, hotBatches, records, size); err != nil {
 		return err
 	}
