@@ -26,8 +26,8 @@ const (
 )
 
 // A request is small where it has at most smallBytes, and weighs at most smallWeight: about a thousand things. It never
-// waits for the memory of larger ones. Up to freeWeight it waits for none at all. Each connection may take that much,
-// so it is no more than twice what a connection takes anyway.
+// waits for the memory of larger ones. Up to freeWeight it waits for no memory at all. That is only twice a reader's
+// buffer, because each connection may take as much.
 const (
 	smallBytes  = 64 << 10
 	smallWeight = 2 << 20
@@ -44,6 +44,7 @@ type conn struct {
 	inFrame bool          // the reader has begun with a request
 	fresh   int           // bytes of it that have come since slow
 	queued  atomic.Bool   // the reader waits for finishing credits
+	muted   atomic.Bool   // a request could not wait, so the next one is read after mutedFor
 	written chan struct{} // closed when the writer has ended
 	ended   chan struct{} // closed when closing is set
 
@@ -55,9 +56,9 @@ type conn struct {
 	closing  bool // after what is in out
 	over     bool // nothing is counted any more
 	reason   string
-	// What it holds of the node's memory: credits of both kinds for the request that is read, for the small and the
-	// large ones that are served, for those that wait for other clients, and for answers that are not written.
-	reading, finishing, small, large, waiting, unsent int
+	// What it holds of the node's memory: credits of both kinds for the request that is read, of both kinds for
+	// those that are served, for those that wait for other clients, and for answers that are not written.
+	reading, finishing, serving, heavy, waiting, unsent int
 	// Since when the request that is read, and the answers, have made no progress, and how much of the latter was
 	// written since. And since when no byte of them was.
 	slow, slowAnswers time.Time
@@ -137,6 +138,7 @@ func (c *conn) Parked(r *api.Request) bool {
 	c.changed.Broadcast()
 	waits := r.Weight / 2 // the rest was garbage
 	if c.waiting+waits > freeWeight/2 && c.l.waiting.IsShort() {
+		c.muted.Store(true)
 		return false
 	}
 	r.Waits = waits
@@ -165,10 +167,10 @@ func (c *conn) giveBack(r *api.Request) {
 
 // creditsFor returns the credits with which a request is served, and how many of them the connection holds.
 func (c *conn) creditsFor(r *api.Request) (*actors.Credits, *int) {
-	if r.Size <= smallBytes && r.Weight <= smallWeight {
-		return c.l.small, &c.small
+	if r.Size <= smallBytes && freeWeight < r.Weight && r.Weight <= smallWeight {
+		return c.l.heavy, &c.heavy
 	}
-	return c.l.large, &c.large
+	return c.l.requests, &c.serving
 }
 
 // Close may be called by anyone, any number of times; the first reason counts.
@@ -198,14 +200,14 @@ func (c *conn) note(reason string) {
 	}
 }
 
-// awaitRoom waits until the connection has room for one more request of a length. While small requests are short
-// of memory, such a one waits until its connection holds little. It returns false where the connection is over.
+// awaitRoom waits until the connection has room for one more request of a length. While the node's memory is short, a
+// small one waits until its connection holds little. It returns false where the connection is over.
 func (c *conn) awaitRoom(length int) bool {
-	alone := length <= smallBytes && c.l.small.IsShort()
+	alone := length <= smallBytes && c.l.requests.IsShort()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for !c.closing && c.inFlight > 0 &&
-		(c.inFlight >= requestsMax || c.cost >= bytesMax || alone && c.small+length > smallBytes) {
+		(c.inFlight >= requestsMax || c.cost >= bytesMax || alone && c.serving+length > smallBytes) {
 		c.changed.Wait()
 	}
 	return !c.closing
@@ -215,7 +217,7 @@ func (c *conn) awaitRoom(length int) bool {
 // read it. It returns false where the connection is over.
 func (c *conn) admit(r *api.Request) bool {
 	credits, held := c.creditsFor(r)
-	if credits == c.l.small && r.Weight <= freeWeight {
+	if r.Size <= smallBytes && r.Weight <= freeWeight {
 		credits.Take(r.Weight)
 	} else {
 		c.progress(time.Time{}) // it waits for others now
@@ -305,8 +307,14 @@ func (c *conn) readAll() error {
 	}
 }
 
+// mutedFor keeps a consumer whose fetches can't wait from asking a thousand times a second.
+const mutedFor = 50 * time.Millisecond
+
 // readRequest reads one request and has it served.
 func (c *conn) readRequest(decoder *api.Decoder, in *bufio.Reader, length, proven int) error {
+	if c.muted.Swap(false) {
+		time.Sleep(mutedFor)
+	}
 	if !c.awaitRoom(length) {
 		return net.ErrClosed
 	}

@@ -61,7 +61,7 @@ func TestLateAnswer(t *testing.T) {
 	c.Answered(r, [][]byte{make([]byte, 50)})
 	late := &api.Request{API: &api.API{Key: kmsg.Metadata}, Size: 10, Held: 10}
 	c.Parked(late)
-	if answers, requests := l.answers().Used(), l.small.Used()+l.large.Used(); answers != 0 || requests != 0 {
+	if answers, requests := l.answers().Used(), l.requests.Used(); answers != 0 || requests != 0 {
 		t.Errorf("%d bytes of answers and %d of requests are taken by nobody", answers, requests)
 	}
 }
@@ -103,6 +103,9 @@ func TestWaitingRequests(t *testing.T) {
 	}
 	if second.Parked(request(3 << 20)) {
 		t.Error("a large one waits when there is no memory left")
+	}
+	if first.muted.Load() || !second.muted.Load() {
+		t.Error("want the connection muted whose request could not wait, and no other")
 	}
 	for range 2 {
 		if !second.Parked(request(freeWeight / 2)) {
@@ -210,9 +213,9 @@ func TestGrowingRequestsAreBounded(t *testing.T) {
 	l.reading.Give(clients * firstBuffer) // so that all can begin
 	frame := kmsg.NewRequestFormatter().AppendRequest(nil, joining(size), 1)
 	waits := make(chan struct{}, 2*clients)
-	l.large.OnShort(func() { waits <- struct{}{} })
+	l.requests.OnShort(func() { waits <- struct{}{} })
 	l.finishing.OnShort(func() { waits <- struct{}{} })
-	l.large.Take(1 << 20) // what is whole keeps its buffer
+	l.requests.Take(1 << 20) // what is whole keeps its buffer
 	var conns []net.Conn
 	for range clients {
 		c := dial(t, l)
@@ -239,7 +242,7 @@ func TestGrowingRequestsAreBounded(t *testing.T) {
 	if used := l.reading.Used() + l.finishing.Used(); used > l.o.QueuedBytesMax+2*size {
 		t.Errorf("requests that are read take %d bytes", used)
 	}
-	l.large.Give(1 << 20)
+	l.requests.Give(1 << 20)
 	answered.Wait()
 	l.reading.Take(clients * firstBuffer)
 	if used := l.reading.Used() + l.finishing.Used(); used != 0 {
@@ -391,8 +394,8 @@ func TestUnreadAnswersAreCut(t *testing.T) {
 func TestLargeRequestsWait(t *testing.T) {
 	l := testListener(t)
 	short := make(chan struct{}, 1)
-	l.large.OnShort(func() { short <- struct{}{} })
-	l.large.Take(1 << 20)
+	l.requests.OnShort(func() { short <- struct{}{} })
+	l.requests.Take(1 << 20)
 	many := kmsg.NewPtrDescribeGroupsRequest()
 	many.Groups = make([]string, 10_000) // in 20 kB
 	done := make(chan struct{})
@@ -412,7 +415,7 @@ func TestLargeRequestsWait(t *testing.T) {
 		t.Error("there is no memory, and a request was decoded that takes 10 MB")
 	default:
 	}
-	l.large.Give(1 << 20)
+	l.requests.Give(1 << 20)
 	<-done
 }
 
@@ -422,12 +425,12 @@ func TestHeavySmallRequestsWait(t *testing.T) {
 	l := testListener(t)
 	heavy := kmsg.NewPtrDescribeGroupsRequest()
 	heavy.Groups = make([]string, 900)
-	l.large.Take(1 << 20)
+	l.requests.Take(1 << 20)
 	ask(t, dial(t, l), heavy)
 
 	short, done := make(chan struct{}, 1), make(chan struct{})
-	l.small.OnShort(func() { short <- struct{}{} })
-	l.small.Take(1 << 20)
+	l.heavy.OnShort(func() { short <- struct{}{} })
+	l.heavy.Take(1 << 20)
 	c := dial(t, l)
 	go func() {
 		defer close(done)
@@ -439,7 +442,12 @@ func TestHeavySmallRequestsWait(t *testing.T) {
 		t.Error("there is no memory, and a request was decoded that takes a megabyte")
 	}
 	ask(t, dial(t, l), joining(60_000))
-	l.small.Give(1 << 20)
+	light := newConn(l, c)
+	light.admit(&api.Request{Size: smallBytes, Weight: freeWeight})
+	if light.heavy != 0 {
+		t.Error("a request that waits for nobody takes what others wait for, and many such would starve them")
+	}
+	l.heavy.Give(1 << 20)
 	<-done
 }
 
@@ -460,11 +468,11 @@ func TestResets(t *testing.T) {
 		}
 		c.Close()
 	}
-	isBusy := func() bool { return l.Count() > 0 || l.answers().Used() != 0 || l.small.Used()+l.large.Used() != 0 }
+	isBusy := func() bool { return l.Count() > 0 || l.answers().Used() != 0 || l.requests.Used() != 0 }
 	for deadline := time.Now().Add(time.Minute); isBusy(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d connections, %d bytes of answers and %d of requests are left",
-				l.Count(), l.answers().Used(), l.small.Used()+l.large.Used())
+				l.Count(), l.answers().Used(), l.requests.Used())
 		}
 	}
 }
@@ -498,7 +506,7 @@ func TestAnswerBeforeItsTurn(t *testing.T) {
 			t.Fatal("an answer that waits for its turn takes nothing")
 		}
 	}
-	if requests := l.small.Used() + l.large.Used(); requests < size || requests >= 2*size {
+	if requests := l.requests.Used(); requests < size || requests >= 2*size {
 		t.Errorf("one request of %d bytes is served, and %d are taken", size, requests)
 	}
 }

@@ -34,8 +34,8 @@ type Listener struct {
 	pid       *actor.PID
 	reading   *actors.Credits // of requests that are not small and not whole, or wait to be decoded
 	finishing *actors.Credits // of the rest of those for which reading has run out
-	small     *actors.Credits // of the small ones that are decoded and served
-	large     *actors.Credits // of all others that are
+	requests  *actors.Credits // of those that are decoded and served
+	heavy     *actors.Credits // in their place, of small requests that weigh more than freeWeight
 	waiting   *actors.Credits // of those that wait for other clients
 
 	mu      sync.Mutex
@@ -60,7 +60,7 @@ func Listen(parent actor.SpawnerContext, o Options) (*Listener, error) {
 	l := &Listener{o: o, conns: map[*conn]struct{}{}, perHost: map[string]int{}, empty: make(chan struct{})}
 	half := o.QueuedBytesMax >> 1 // and below zero where that is
 	l.reading, l.finishing = actors.NewCredits(half), actors.NewCredits(half)
-	l.small, l.large = actors.NewCredits(half>>1), actors.NewCredits(half)
+	l.requests, l.heavy = actors.NewCredits(half), actors.NewCredits(half)
 	l.waiting = actors.NewCredits(o.QueuedBytesMax)
 	l.reading.OnShort(l.relieveSoon)
 	l.finishing.OnShort(l.relieveSoon)
@@ -232,11 +232,11 @@ func (l *Listener) enter(c *conn) (name string, err error) {
 // ended forgets a connection and gives back what it borrowed.
 func (l *Listener) ended(c *conn) {
 	c.mu.Lock()
-	small, large, waiting, unsent, reason := c.small, c.large, c.waiting, c.unsent, c.reason
-	c.small, c.large, c.waiting, c.unsent, c.over = 0, 0, 0, 0, true
+	serving, heavy, waiting, unsent, reason := c.serving, c.heavy, c.waiting, c.unsent, c.reason
+	c.serving, c.heavy, c.waiting, c.unsent, c.over = 0, 0, 0, 0, true
 	c.mu.Unlock()
-	l.small.Give(small)
-	l.large.Give(large)
+	l.requests.Give(serving)
+	l.heavy.Give(heavy)
 	l.waiting.Give(waiting)
 	l.answers().Give(unsent)
 	if reason != "" {

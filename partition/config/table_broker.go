@@ -153,9 +153,9 @@ var broker = []Property{
 	},
 	{
 		Name: "queued.max.request.bytes", Type: Long, Default: "134217728", Min: -1, Max: 1 << 63,
-		Doc: "Size that all requests being read and served may take together; beyond it only small ones are, which " +
-			"have a quarter as much for themselves. Requests that are half read by then may take half as much " +
-			"again. Fetches that wait for records may take as much again; beyond it those of many partitions are " +
+		Doc: "Size that all requests being read and served may take together; beyond it only small ones are. " +
+			"Requests that are half read by then may take half as much again, and so may small ones that name many " +
+			"things. Fetches that wait for records may take as much again; beyond it those of many partitions are " +
 			"answered at once. -1 means no limit.",
 	},
 	{
