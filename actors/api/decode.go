@@ -89,7 +89,7 @@ func (d *Decoder) Open(frame []byte, received time.Time) (*Request, error) {
 	}
 	elements := layouts()[apiVersion{r.API.Key, version}].weight(r.undecoded)
 	if elements > elementsBytesMax {
-		return nil, fmt.Errorf("a request for %s names more than %d things, or fewer under a very long name: "+
+		return nil, fmt.Errorf("a request for %s names more than %d things, counting very long names as many: "+
 			"ask for fewer of them at once",
 			r.API.Name(), elementsBytesMax/elementBytes)
 	}
@@ -142,7 +142,7 @@ func (d *Decoder) validate(r *Request, p *kmsg.ProduceRequest) {
 	if d.image != image {
 		d.image, d.limits = image, map[string]record.Limits{}
 	}
-	left := requestUnpackedBytes + unpackedTimesMax*r.Size
+	left, blamed := requestUnpackedBytes+unpackedTimesMax*r.Size, 0
 	for i := range p.Topics {
 		t := &p.Topics[i]
 		name := ""
@@ -156,7 +156,9 @@ func (d *Decoder) validate(r *Request, p *kmsg.ProduceRequest) {
 		}
 		limits.ZstdAllowed, limits.UnpackedBytesLeft = p.Version >= 7, &left
 		for j := range t.Partitions {
+			limits.BlamesOne = blamed >= record.RefusalsMax // a hundred packed bytes may be answered with 40 kB
 			b, err := record.Validate(t.Partitions[j].Records, limits, r.Received.UnixMilli())
+			blamed += len(record.RecordErrors(err))
 			if isTransactional(t.Partitions[j].Records) {
 				err = errNoTransactions
 			}

@@ -208,3 +208,21 @@ func TestProduceWithOtherAcks(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 }
+
+// The answer names a few hundred records in all, and then one of each batch.
+func TestProduceNamesFewRecordsOfManyBatches(t *testing.T) {
+	b := newBench(t, nil)
+	var w record.Builder
+	for range record.RefusalsMax {
+		w.Add(record.Record{Timestamp: epoch.Add(2 * time.Hour).UnixMilli()})
+	}
+	late, err := w.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	sent := b.send(produceRequest(8, -1, map[int32]record.Batch{0: late, 1: late}))
+	got := response[*kmsg.ProduceResponse](b, sent).Topics[0].Partitions
+	if first, second := len(got[0].ErrorRecords), len(got[1].ErrorRecords); first != record.RefusalsMax || second != 1 {
+		t.Errorf("%d and %d records are named", first, second)
+	}
+}

@@ -55,15 +55,13 @@ type refusals struct {
 	records    []RecordError
 }
 
-// refusalsMax bounds what an answer says: a batch of a megabyte may hold a hundred thousand records.
-const refusalsMax = 300
+// RefusalsMax bounds the records of a RecordsError: a batch of a megabyte may hold a hundred thousand records.
+const RefusalsMax = 300
 
 func (r *refusals) add(kind *kerr.Error, index int32, format string, args ...any) {
 	r.timestamps = r.timestamps || kind == kerr.InvalidTimestamp
 	r.records = append(r.records, RecordError{index, fmt.Sprintf(format, args...)})
 }
-
-func (r *refusals) full() bool { return len(r.records) == refusalsMax }
 
 func (r *refusals) err() error {
 	switch {

@@ -18,6 +18,8 @@ type Limits struct {
 	// UnpackedBytesLeft, where not nil, is shared by the batches of one request. Validate subtracts what it unpacks,
 	// and refuses compressed batches once nothing is left.
 	UnpackedBytesLeft *int
+	// BlamesOne has a RecordsError name the first record that is refused, and no further ones.
+	BlamesOne bool
 	// The range that timestamps must lie in, in milliseconds before and after now (message.timestamp.before.max.ms
 	// and .after.max.ms, KIP-937). They are not looked at with LogAppendTime.
 	TimestampBeforeMaxMillis int64
@@ -181,7 +183,7 @@ func checkBody(f *fieldReader, b Batch, limits Limits, now int64) (newest int64,
 		case r.offsetDelta != int64(n):
 			refused.add(kerr.InvalidRecord, n, "Record has offset delta %d, expected is %d.", r.offsetDelta, n)
 		}
-		if refused.full() {
+		if n := len(refused.records); n == RefusalsMax || n == 1 && limits.BlamesOne {
 			break
 		}
 	}

@@ -169,7 +169,7 @@ func TestRecordErrors(t *testing.T) {
 		t.Errorf("%v\n got %q\nwant %q", err, got, want)
 	}
 	_, err = Validate(build(t, Builder{}, make([]Record, 1000)...), limits, 0)
-	if n := len(RecordErrors(err)); !errors.Is(err, kerr.InvalidRecord) || n != refusalsMax {
+	if n := len(RecordErrors(err)); !errors.Is(err, kerr.InvalidRecord) || n != RefusalsMax {
 		t.Errorf("%d records, %v", n, err)
 	}
 }
