@@ -25,7 +25,7 @@ import (
 // is read from the store.
 func fetch(r *Request) {
 	q := r.Body.(*kmsg.FetchRequest)
-	f := &fetching{r: r, q: q, context: r.env.fetches.context(q, r.env.System.Now())}
+	f := &fetching{r: r, q: q, context: r.env.fetches.context(q, r.image(), r.env.System.Now())}
 	if f.context.err != nil {
 		respondFetch(r, &fetchAnswer{code: r.errCode(f.context.err)})
 		return

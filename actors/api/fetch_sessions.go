@@ -126,7 +126,7 @@ type fetchContext struct {
 // context finds the session of a request, brings it up to date, and says what has to be fetched. The rules and their
 // order are those of Kafka's FetchManager. A session has one request at a time, which Kafka sees to by reading no other
 // one before the answer: a few bytes stand for all partitions of the session.
-func (c *fetchCache) context(q *kmsg.FetchRequest, now time.Time) fetchContext {
+func (c *fetchCache) context(q *kmsg.FetchRequest, image *metadata.Image, now time.Time) fetchContext {
 	byID := q.Version >= 13
 	if q.Version < 7 {
 		return fetchContext{partitions: named(q, byID), byID: byID}
@@ -136,7 +136,7 @@ func (c *fetchCache) context(q *kmsg.FetchRequest, now time.Time) fetchContext {
 	if q.SessionEpoch == initialEpoch || q.SessionEpoch == finalEpoch {
 		c.end(q.SessionID)
 		partitions := named(q, byID)
-		create := q.SessionEpoch == initialEpoch && len(partitions) > 0 && !hasLongName(q)
+		create := q.SessionEpoch == initialEpoch && len(partitions) > 0 && mayKeep(q, len(partitions), image)
 		return fetchContext{partitions: partitions, byID: byID, cache: c, create: create}
 	}
 	s := c.sessions[q.SessionID]
@@ -156,7 +156,7 @@ func (c *fetchCache) context(q *kmsg.FetchRequest, now time.Time) fetchContext {
 	case len(s.at) == 0:
 		c.end(s.id)
 		return fetchContext{byID: byID}
-	case c.partitions > sessionPartitionsMax && len(s.at) > before, hasLongName(q):
+	case c.partitions > sessionPartitionsMax && len(s.at) > before, !mayKeep(q, len(s.at), image):
 		c.end(s.id)
 		return fetchContext{err: kerr.FetchSessionIDNotFound}
 	}
@@ -165,11 +165,14 @@ func (c *fetchCache) context(q *kmsg.FetchRequest, now time.Time) fetchContext {
 	return fetchContext{partitions: s.partitions(), byID: byID, cache: c, session: s, incremental: true, next: next}
 }
 
-// hasLongName tells whether a request has a name that no topic can have. Sessions are bounded by the number of their
-// partitions, so they keep none.
-func hasLongName(q *kmsg.FetchRequest) bool {
-	return slices.ContainsFunc(q.Topics,
-		func(t kmsg.FetchRequestTopic) bool { return len(t.Topic) > metadata.TopicNameMax })
+// unknownPartitionsMax is how many more partitions than the cluster has a session may have.
+const unknownPartitionsMax = 1000
+
+// mayKeep tells whether a session may have so many partitions, with those of a request. Each fetch of a few bytes is
+// answered for all that are unknown, so a session has few of those. And it keeps no name that is too long for a topic.
+func mayKeep(q *kmsg.FetchRequest, partitions int, image *metadata.Image) bool {
+	isTooLong := func(t kmsg.FetchRequestTopic) bool { return len(t.Topic) > metadata.TopicNameMax }
+	return partitions <= image.PartitionCount()+unknownPartitionsMax && !slices.ContainsFunc(q.Topics, isTooLong)
 }
 
 // named are the partitions that a request names.

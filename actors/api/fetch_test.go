@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -337,6 +338,24 @@ func TestFetchSessionOfLongName(t *testing.T) {
 	}
 	if n := b.env.fetches.partitions; n != 0 {
 		t.Errorf("sessions keep %d partitions", n)
+	}
+}
+
+// A session does not grow far beyond the partitions that there are.
+func TestFetchSessionOfUnknownPartitions(t *testing.T) {
+	b := newBench(t, nil)
+	id := int32(0)
+	for epoch, want := range []int16{0, kerr.FetchSessionIDNotFound.Code} {
+		q := fetchRequest(11)
+		q.SessionID, q.SessionEpoch = id, int32(epoch)
+		q.Topics = []kmsg.FetchRequestTopic{{Topic: fmt.Sprint("unknown-", epoch)}}
+		for p := range int32(unknownPartitionsMax) {
+			q.Topics[0].Partitions = append(q.Topics[0].Partitions, kmsg.FetchRequestTopicPartition{Partition: p})
+		}
+		a := response[*kmsg.FetchResponse](b, b.send(q))
+		if id = a.SessionID; a.ErrorCode != want || (id != 0) != (want == 0) {
+			t.Errorf("epoch %d: session %d, error %d", epoch, id, a.ErrorCode)
+		}
 	}
 }
 

@@ -135,6 +135,9 @@ func (i *Image) IsDeleted(number kafka.PartitionNumber) bool {
 	return !exists && number > kafka.MetadataPartition && number < i.NextPartition()
 }
 
+// PartitionCount is how many partitions all topics have together.
+func (i *Image) PartitionCount() int { return len(i.byNumber) }
+
 // DeletedPartitions is how many partitions are gone for ever.
 func (i *Image) DeletedPartitions() int {
 	return int(i.counter(nextPartition, firstPartition)-firstPartition) - len(i.byNumber)
