@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"math"
 	"os"
 	"slices"
@@ -444,9 +445,12 @@ func TestAlter(t *testing.T) {
 		{nil, Append, "compact", "delete,compact"},
 		{map[string]string{p.Topic: "delete,compact"}, Append, "delete", "delete,compact"},
 		{map[string]string{p.Topic: "compact,delete"}, Subtract, "compact", "delete"},
+		{nil, Append, "compact,compact", "delete,compact"},
 		{map[string]string{p.Topic: "x"}, Delete, "", ""},
 	} {
-		got, err := Alter(c.have, p, p.Topic, c.op, c.value)
+		got := map[string]string{}
+		maps.Copy(got, c.have)
+		err := Alter(got, p, p.Topic, c.op, c.value)
 		if err != nil || got[p.Topic] != c.want {
 			t.Errorf("%v op %d %q: %v, %v", c.have, c.op, c.value, got, err)
 		}
@@ -455,7 +459,7 @@ func TestAlter(t *testing.T) {
 		Append:   "Can't APPEND to key segment.ms because its type is not LIST.",
 		Subtract: "Can't SUBTRACT to key segment.ms because its type is not LIST.",
 	} {
-		if _, err := Alter(nil, TopicProperty("segment.ms"), "segment.ms", op, "1"); err == nil || err.Error() != want {
+		if err := Alter(nil, TopicProperty("segment.ms"), "segment.ms", op, "1"); err == nil || err.Error() != want {
 			t.Errorf("error %v, want %s", err, want)
 		}
 	}

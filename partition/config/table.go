@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -74,9 +73,17 @@ func BrokerProperty(name string) *Property { return byBrokerName[name] }
 
 // nearest ends a sentence about an unknown name with the known one that is spelt most like it, where any is.
 func nearest(name string, known []string) string {
-	distance := func(to string) int { return levenshtein.ComputeDistance(strings.ToLower(name), to) }
-	found := slices.MinFunc(known, func(a, b string) int { return cmp.Compare(distance(a), distance(b)) })
-	if distance(found) > len(name)/2 {
+	name = strings.ToLower(name)
+	found, least := "", len(name)/2+1
+	for _, k := range known {
+		if len(name)-len(k) >= least { // the distance is no less; and a client's name may have megabytes
+			continue
+		}
+		if distance := levenshtein.ComputeDistance(name, k); distance < least {
+			found, least = k, distance
+		}
+	}
+	if found == "" {
 		return ""
 	}
 	return "; the nearest known one is " + found

@@ -116,35 +116,46 @@ const (
 	Subtract = kmsg.IncrementalAlterConfigOpSubtract // from a list
 )
 
-// Alter returns values with one operation done. The property tells what the list is when no value was set.
-func Alter(values map[string]string, p *Property, name string, op Op, value string) (map[string]string, error) {
-	out := map[string]string{}
-	maps.Copy(out, values)
+// Alter does one operation on values. The property tells what the list is when no value was set.
+func Alter(values map[string]string, p *Property, name string, op Op, value string) error {
 	switch op {
 	case Set:
-		out[name] = value
+		values[name] = value
 	case Delete:
-		delete(out, name)
+		delete(values, name)
 	case Append, Subtract:
 		if p == nil || p.Type != List {
-			return nil, refusef("Can't %s to key %s because its type is not LIST.", op, name)
+			return refusef("Can't %s to key %s because its type is not LIST.", op, name)
 		}
-		current, ok := out[name]
+		current, ok := values[name]
 		if !ok {
 			current = p.Default
 		}
-		elements := splitList(current)
-		for _, e := range splitList(value) {
-			switch has := slices.Contains(elements, e); {
-			case op == Append && !has:
-				elements = append(elements, e)
-			case op == Subtract && has:
-				elements = slices.DeleteFunc(elements, func(have string) bool { return have == e })
-			}
-		}
-		out[name] = strings.Join(elements, ",")
+		values[name] = strings.Join(alterList(splitList(current), op, splitList(value)), ",")
 	default:
-		return nil, fmt.Errorf("unknown operation %d for config key: %s", op, name)
+		return fmt.Errorf("unknown operation %d for config key: %s", op, name)
 	}
-	return out, nil
+	return nil
+}
+
+// alterList appends the operands that a list lacks, or subtracts them all. A client may send any number of them.
+func alterList(list []string, op Op, operands []string) []string {
+	setOf := func(elements []string) map[string]bool {
+		set := map[string]bool{}
+		for _, e := range elements {
+			set[e] = true
+		}
+		return set
+	}
+	if op == Subtract {
+		goes := setOf(operands)
+		return slices.DeleteFunc(list, func(e string) bool { return goes[e] })
+	}
+	has := setOf(list)
+	for _, e := range operands {
+		if !has[e] {
+			list, has[e] = append(list, e), true
+		}
+	}
+	return list
 }

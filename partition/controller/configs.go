@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,8 +93,8 @@ func replaced(q *kmsg.AlterConfigsRequestResource) (map[string]string, error) {
 func (c *Controller) altered(
 	r metadata.Resource, q *kmsg.IncrementalAlterConfigsRequestResource,
 ) (map[string]string, error) {
-	values := c.image.Config(r)
-	seen := map[string]bool{}
+	values, seen := map[string]string{}, map[string]bool{}
+	maps.Copy(values, c.image.Config(r))
 	for _, kv := range q.Configs {
 		if seen[kv.Name] {
 			return nil, errDuplicateKeys
@@ -110,8 +111,7 @@ func (c *Controller) altered(
 		case kv.Op != config.Delete:
 			return nil, errNullValue(kv.Name)
 		}
-		var err error
-		if values, err = config.Alter(values, property, kv.Name, kv.Op, value); err != nil {
+		if err := config.Alter(values, property, kv.Name, kv.Op, value); err != nil {
 			return nil, kafka.Errorf(kerr.InvalidConfig, "%v", err)
 		}
 	}

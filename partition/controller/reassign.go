@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,25 +23,27 @@ func (c *Controller) alterReassignments(
 	out *partition.Outcome, r *kmsg.AlterPartitionAssignmentsRequest,
 ) *kmsg.AlterPartitionAssignmentsResponse {
 	response := &kmsg.AlterPartitionAssignmentsResponse{AllowReplicationFactorChange: r.AllowReplicationFactorChange}
+	// What becomes of the topics. Each is copied once, and its row written once, however often it is named.
+	changed := map[string]*metadata.Topic{}
 	for i := range r.Topics {
 		q := &r.Topics[i]
 		a := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: q.Topic}
-		old := c.image.Topic(q.Topic)
-		var t *metadata.Topic // what becomes of it; a row is written once for all of its partitions
-		if old != nil {
-			t = copied(old)
+		if old := c.image.Topic(q.Topic); old != nil && changed[q.Topic] == nil {
+			changed[q.Topic] = copied(old)
 		}
 		for _, p := range q.Partitions {
-			err := c.reassign(t, q.Topic, p, r.AllowReplicationFactorChange)
+			err := c.reassign(changed[q.Topic], q.Topic, p, r.AllowReplicationFactorChange)
 			a.Partitions = append(a.Partitions, kmsg.AlterPartitionAssignmentsResponseTopicPartition{
 				Partition: p.Partition, ErrorCode: kafka.Code(err), ErrorMessage: kafka.Message(err),
 			})
 		}
-		if t != nil &&
-			(growsByItself(t) != growsByItself(old) || !slices.EqualFunc(t.Partitions, old.Partitions, equal)) {
+		response.Topics = append(response.Topics, a)
+	}
+	for _, name := range slices.Sorted(maps.Keys(changed)) {
+		t, old := changed[name], c.image.Topic(name)
+		if growsByItself(t) != growsByItself(old) || !slices.EqualFunc(t.Partitions, old.Partitions, equal) {
 			c.write(out, metadata.TopicRow(t))
 		}
-		response.Topics = append(response.Topics, a)
 	}
 	return response
 }

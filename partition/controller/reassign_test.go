@@ -216,6 +216,23 @@ func saidOfReassignment(response any, err error, wrote bool) string {
 }
 
 // Reassignments of one topic in one request are one row, and the list shows what is under way, as Kafka shows it.
+// A topic that is named again is still one row, with what both places ask for.
+func TestReassignmentNamesTopicAgain(t *testing.T) {
+	l := newLab(t, 1, 2, 3)
+	q := topic("t", -1)
+	for i := range int32(2) {
+		q.ReplicaAssignment = append(q.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: []int32{1, 2}})
+	}
+	l.create(q)
+	r, before := alter(2, 3), len(l.rows)
+	r.Topics = append(r.Topics, alterOf("t", 1, 3, 1).Topics...)
+	l.ask(r)
+	if ps := l.c.image.Topic("t").Partitions; len(l.rows) != before+1 || !ps[0].Reassigning() || !ps[1].Reassigning() {
+		t.Errorf("%d rows were written: %+v", len(l.rows)-before, ps)
+	}
+}
+
 func TestListReassignments(t *testing.T) {
 	l := newLab(t, 1, 2, 3)
 	q := topic("t", -1)

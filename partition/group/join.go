@@ -30,7 +30,7 @@ func (g *membership) joinAs(q *kmsg.JoinGroupRequest, r *partition.Request, exis
 		return kerr.InvalidGroupID
 	case session < g.o.MinSessionTimeout || session > g.o.MaxSessionTimeout:
 		return kerr.InvalidSessionTimeout
-	case !isWritable(q):
+	case !isWritable(q), len(q.Protocols) > protocolsMax:
 		return kerr.InvalidRequest
 	case q.MemberID != "" && !exists:
 		return kerr.UnknownMemberID
@@ -43,6 +43,10 @@ func (g *membership) joinAs(q *kmsg.JoinGroupRequest, r *partition.Request, exis
 	}
 	return g.joinAgain(q, r)
 }
+
+// protocolsMax is how many protocols a member may name. Kafka has no bound, and its clients name a few. Each is looked
+// for among those of every other member.
+const protocolsMax = 64
 
 // isWritable tells whether what a member says of itself fits into the record of its group. Kafka does not even read a
 // request with longer strings.
