@@ -55,7 +55,7 @@ func (t *tail) add(now time.Time, index consensus.Index, b record.Batch, leads b
 	t.bytes += int64(len(b))
 	t.budget.used.Add(int64(len(b)))
 	bytesMax := int64(followerTailBytesMax)
-	if leads {
+	if t.overflows = t.overflows && leads; leads {
 		bytesMax = leaderTailBytesMax
 	}
 	for len(t.batches) > 1 && (t.bytes > bytesMax || t.bytes > tailBytesMin && t.budget.used.Load() > t.budget.limit) {
@@ -80,7 +80,7 @@ func (t *tail) drop(n int) {
 	clear(t.batches[:n])
 	t.batches, t.indexes, t.added = t.batches[n:], t.indexes[n:], t.added[n:]
 	if len(t.batches) == 0 {
-		t.batches, t.indexes, t.added = nil, nil, nil
+		t.batches, t.indexes, t.added, t.overflows = nil, nil, nil, false
 	}
 }
 

@@ -74,7 +74,13 @@ func TestTailOverflows(t *testing.T) {
 	if p.tail.read(next-1, next, 1); add(true) {
 		t.Error("it overflows though a consumer keeps up")
 	}
-	if add(false) {
+	if !add(true) {
+		t.Error("the consumer has fallen behind, and the store is not told")
+	}
+	if p.tail.drop(len(p.tail.batches)); add(true) {
+		t.Error("it overflows with its first batch after a pause")
+	}
+	if add(true); add(false) {
 		t.Error("a follower's overflows")
 	}
 }

@@ -12,8 +12,7 @@ import (
 const behindRecords = 200_000
 
 // behind measures consumers that read records for the first time, which were written a moment ago. Kafka has all of
-// them in the page cache. troupe has most of them there: those of the files that it began after the first batch had
-// left its memory unread.
+// them in the page cache, and troupe all but its first files (logstore.Store.noteLate).
 func behind(e *turn) error {
 	c, err := e.loaded()
 	if err != nil {

@@ -228,7 +228,7 @@ func consumeHot(e *turn, c *cluster.Cluster) error {
 	if err := fresh(c, hot); err != nil {
 		return err
 	}
-	const hotBatches, passes = 14, 17
+	const hotBatches, passes = 14, 17 // as many as a leader's tail holds (partition/tail.go)
 	if err := pump(c, hot, hotBatches, records, size); err != nil {
 		return err
 	}

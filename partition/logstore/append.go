@@ -206,17 +206,17 @@ func (s *Store) noteSmall(bytes int) {
 }
 
 // noteLate is told of each group that is written, and how many of its bytes are to be read late (partition.Write). The
-// next files go through the page cache while that is more than a quarter of all bytes: a node with three replicas leads
-// a third. It costs a quarter more CPU, and consumers then read at the speed of memory and not at that of the disk.
-// Small groups count against it, because their sync takes about half as long again through the page cache.
+// next file goes through the page cache where that was more than a quarter of the bytes lately. Consumers then read at
+// the speed of memory and not of the disk, and writing takes a quarter more CPU. The share is below a third, because a
+// node that holds three replicas for each that it leads can't exceed that. Small groups count against it: their sync
+// takes about half as long again through the page cache.
 func (s *Store) noteLate(bytes, late int) {
 	if bytes < smallGroupBytes {
 		late = 0
 	}
-	enough := int(s.records.FileBytes() / 16)
-	if s.late = min(max(0, s.late+4*late-bytes), enough); s.late == enough {
-		s.records.NoteReader(s.writer.End())
-	}
+	remembered := int(s.records.FileBytes() / 8) // what came before that is not lately
+	s.late = min(max(0, s.late+4*late-bytes), remembered)
+	s.writer.CacheNext(s.late > remembered/2)
 }
 
 // fillWhenDue fills the next file beside the writes, until the store is closed.

@@ -132,8 +132,14 @@ func TestPageCacheFileByFile(t *testing.T) {
 	}
 }
 
-// Files go through the page cache where more than a quarter of what comes is to be read late, in large groups.
+// Files go through the page cache while more than a quarter of what comes is to be read late, in large groups.
 func TestPageCacheForLateReaders(t *testing.T) {
+	fs := directFS{vfs.Default, &sync.Map{}}
+	o := in(t.TempDir(), fs)
+	o.FileBytes = 4 << 20
+	s := open(t, o)
+	defer s.Close()
+	index := consensus.Index(0)
 	for _, c := range []struct {
 		name         string
 		bytes, every int // of a write; which of them are read late
@@ -142,26 +148,19 @@ func TestPageCacheForLateReaders(t *testing.T) {
 		{"a fifth", smallGroupBytes, 5, true}, {"a third", smallGroupBytes, 3, false},
 		{"all, in small groups", smallGroupBytes / 2, 1, true},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			fs := directFS{vfs.Default, &sync.Map{}}
-			o := in(t.TempDir(), fs)
-			o.FileBytes = 4 << 20
-			s := open(t, o)
-			defer s.Close()
-			for i := range 10 << 20 / c.bytes {
-				e := consensus.Entry{Index: consensus.Index(i + 1), Term: 1, Kind: consensus.Command}
-				e.Data = make([]byte, c.bytes)
-				w := &partition.Write{Partition: 1, Entries: []consensus.Entry{e}, ReadLate: i%c.every == 0}
-				if err := s.awaitRequest(request{write: w}); err != nil {
-					t.Fatal(err)
-				}
-				if i == 0 && !fs.isNewestDirect(s) {
-					t.Skip("skipped: this file system has no O_DIRECT")
-				}
+		for i := range 6 << 20 / c.bytes {
+			index++
+			e := consensus.Entry{Index: index, Term: 1, Kind: consensus.Command, Data: make([]byte, c.bytes)}
+			w := &partition.Write{Partition: 1, Entries: []consensus.Entry{e}, ReadLate: i%c.every == 0}
+			if err := s.awaitRequest(request{write: w}); err != nil {
+				t.Fatal(err)
 			}
-			if got := fs.isNewestDirect(s); got != c.isDirect {
-				t.Errorf("O_DIRECT is used: %v", got)
+			if index == 1 && !fs.isNewestDirect(s) {
+				t.Skip("skipped: this file system has no O_DIRECT")
 			}
-		})
+		}
+		if got := fs.isNewestDirect(s); got != c.isDirect {
+			t.Errorf("%s: O_DIRECT is used: %v", c.name, got)
+		}
 	}
 }

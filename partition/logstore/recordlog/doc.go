@@ -42,7 +42,8 @@
 //     in.
 //   - On Linux files are written with O_DIRECT where the file system allows it: filling the page cache costs more CPU
 //     than all else on the way of a record. Without O_DIRECT the same whole blocks go through the page cache.
-//     So do the files that a reader is about to want (Log.NoteReader). A file is written in one way from start to end.
+//     So do the files that a reader is about to want (Log.NoteReader, Writer.CacheNext). A file is written in one way
+//     from start to end.
 //   - The last block of a file is written again with each flush, until it is full. The bytes that it had stay the same.
 //
 // It imports partition/kafka and partition/record. It does I/O, and starts no goroutine.

@@ -220,7 +220,7 @@ func isMuchLess(bytes, than int64) bool { return bytes < than-than/16 }
 
 // begin adds a file to the log, and opens it for writing. Limit is how much it is to take. Its name is on the disk when
 // begin returns. Generation 0 gets a spare, where there is one.
-func (l *Log) begin(base Position) (f File, to vfs.File, limit int64, err error) {
+func (l *Log) begin(base Position, throughCache bool) (f File, to vfs.File, limit int64, err error) {
 	f, limit = File{Base: base, seed: random()}, l.o.FileBytes
 	var s spare
 	if base.Generation() == 0 {
@@ -246,7 +246,7 @@ func (l *Log) begin(base Position) (f File, to vfs.File, limit int64, err error)
 	}
 	if base.Generation() == 0 && l.toCache.Load() > 0 {
 		l.toCache.Add(-1)
-	} else {
+	} else if !throughCache {
 		bypassPageCache(to)
 	}
 	return f, to, limit, nil

@@ -133,8 +133,8 @@ func (r *reader) read(b []byte, at Position) error {
 // readAhead has the disk begin with all stretches of the open file, which it would otherwise be asked for one after the
 // other. Where they are dense it reads what lies between them too: that is most often wanted next, by the readers of
 // other partitions. Six partitions of 16 KiB batches are so read at 1,370 MB/s, and at 870 without; eight of a hundred
-// at 880 and 330 (BenchmarkColdRead). To ask for what is in the page cache already takes a ninth of a fetch's CPU, so
-// it is not asked for where the first byte and the last are there.
+// at 880 and 330 (BenchmarkColdRead). It does nothing where the first byte and the last are in the page cache: the
+// calls would take a ninth of a fetch's CPU there.
 func (r *reader) readAhead(stretches []stretch) {
 	n, wanted := 0, int64(0)
 	for ; n < len(stretches) && stretches[n].file.Base == r.file.Base; n++ {
@@ -166,7 +166,7 @@ func (r *reader) prefetch(from, to Position) {
 // nearFiles is how many files a reader may be behind for the page cache to be of use to it.
 const nearFiles = 8
 
-// NoteReader says that somebody has come to a position or will, and reads on from there. Where that is near the end of
+// NoteReader says that somebody has come to a position, and reads on from there. Where that is near the end of
 // the log, the next files are written through the page cache: the reader will want them soon, and need not get them
 // from the disk that is being written. One file would not do, since a slow reader may come back only after several.
 func (l *Log) NoteReader(at Position) {

@@ -21,13 +21,14 @@ var errClosed = errors.New("the file was closed before it was synced")
 // A Writer appends to one generation of a log. One goroutine calls its methods, but Sync may be called by another one
 // at the same time. After an error it is only closed.
 type Writer struct {
-	log     *Log
-	file    File
-	limit   int64    // how many bytes the file is to take
-	end     Position // after the last frame
-	written Position // after the last write
-	told    Position // what the last sync point says
-	roster  rosterKeeper
+	log        *Log
+	file       File
+	limit      int64    // how many bytes the file is to take
+	end        Position // after the last frame
+	written    Position // after the last write
+	told       Position // what the last sync point says
+	roster     rosterKeeper
+	cachesNext bool // see CacheNext
 	// buffer[:filled] are the bytes of the file from start on. Invariant: start is a multiple of blockBytes, and
 	// file.Base + start + filled == end.
 	buffer []byte
@@ -203,6 +204,9 @@ func (w *Writer) End() Position { return w.end }
 // Writes tells whether a file is the one that the writer has open.
 func (w *Writer) Writes(f File) bool { return w.open != nil && w.file.Base == f.Base }
 
+// CacheNext says whether the next files are to be written through the page cache, though no reader has come yet.
+func (w *Writer) CacheNext(is bool) { w.cachesNext = is }
+
 // roll begins the next file, when all of the present one is durable.
 func (w *Writer) roll() error {
 	if err := w.list(); err != nil {
@@ -214,7 +218,7 @@ func (w *Writer) roll() error {
 	if err := w.Close(); err != nil {
 		return err
 	}
-	file, open, limit, err := w.log.begin(w.end + alignment)
+	file, open, limit, err := w.log.begin(w.end+alignment, w.cachesNext)
 	if err != nil {
 		return err
 	}
