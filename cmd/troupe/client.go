@@ -48,9 +48,14 @@ func (b *broker) connect(ctx context.Context, o ...kgo.Opt) (*kgo.Client, error)
 	if !first.hasController { // what needs one is tried for half a minute
 		b.c.hint(errNoController.Error())
 	}
-	b.c.warnOfSilent(first.silent())
+	tried := first.tried
+	if b.lookout == nil {
+		b.c.warnOfSilent(first.silent())
+	} else { // the command's second client
+		tried = b.lookout.tried
+	}
 	b.lookout = newLookout(b.c)
-	b.lookout.tried = first.tried
+	b.lookout.tried = tried
 	// Not the others: a client begins with any of its seeds, and waits 20 seconds for one that is frozen.
 	return newClient(first.address, append(o, kgo.WithHooks(b.lookout))...)
 }

@@ -24,8 +24,8 @@ type answer struct {
 	cluster       string   // its cluster id
 	named         []string // the addresses that it gives to clients, of all brokers
 	hasController bool
-	// tried says for each named address why no broker answers there, nil where one does. checkNamed fills it, where one
-	// does at all.
+	// tried has the named addresses at which a broker has answered, with nil, and those that have failed, with why. It
+	// lacks those that were only slow. checkNamed fills it.
 	tried map[string]error
 }
 
@@ -101,12 +101,14 @@ func askAt(ctx context.Context, address string) (*answer, error) {
 	return a, nil
 }
 
+var errSlow = errors.New("no answer in time")
+
 // unreached says why a broker does not answer.
 func unreached(address string, err error) error {
 	var dial *net.OpError
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		err = errors.New("no answer in time")
+		err = errSlow
 	case errors.As(err, &dial):
 		err = dial.Err
 	}
@@ -134,7 +136,10 @@ func (b *broker) checkNamed(ctx context.Context, a *answer) error {
 	}
 	a.tried = map[string]error{}
 	for _, r := range attempts {
-		if a.tried[r.address] = r.err; r.err == nil && r.answer.cluster != a.cluster {
+		if !errors.Is(r.err, errSlow) {
+			a.tried[r.address] = r.err
+		}
+		if r.err == nil && r.answer.cluster != a.cluster {
 			return fmt.Errorf("%w: the broker at %s is of cluster %s, but sends clients to %s, where cluster %s "+
 				"answers\n%s", errOtherCluster, a.address, a.cluster, r.address, r.answer.cluster, addressHint)
 		}
@@ -142,18 +147,13 @@ func (b *broker) checkNamed(ctx context.Context, a *answer) error {
 	return nil
 }
 
-// silent says of each named address at which no broker has answered, why.
-func (a *answer) silent() (reasons []string) {
-	for _, address := range a.named {
-		if err := a.tried[address]; err != nil {
-			reasons = append(reasons, err.Error())
-		}
-	}
-	return reasons
+// silent returns the named addresses that have failed.
+func (a *answer) silent() []string {
+	return slices.DeleteFunc(slices.Clone(a.named), func(address string) bool { return a.tried[address] == nil })
 }
 
-// warnOfSilent tells a person of the addresses at which no broker answers, where there are any. A command that does not
-// need them goes on, but its cluster's clients will.
+// warnOfSilent tells a person of the addresses at which no broker answers, where there are any. A command may go on
+// without them, but the cluster's other clients need them.
 func (c *console) warnOfSilent(addresses []string) {
 	if len(addresses) > 0 {
 		fmt.Fprintf(c.err,

@@ -62,6 +62,23 @@ func TestOneUnreachableAddress(t *testing.T) {
 			t.Errorf("%s ends with %d: %s%s\nthe third says: %s", command, code, out, stderr, third.log)
 		}
 	}
+	said := &processLog{}
+	b := &broker{c: &console{err: said}, bootstrap: c.kafka[:1]}
+	for range 2 { // as consume does
+		client, err := b.connect(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+	}
+	host, text, _ := net.SplitHostPort(nowhere)
+	port, _ := strconv.Atoi(text)
+	node := kgo.BrokerMetadata{NodeID: 3, Host: host, Port: int32(port)}
+	b.lookout.OnBrokerConnect(node, 0, nil, io.EOF)
+	b.lookout.OnBrokerE2E(node, 0, kgo.BrokerE2E{})
+	if strings.Count(said.String(), addressHint) != 1 || !strings.Contains(said.String(), nowhere+" answers again") {
+		t.Errorf("two clients, of which the second reaches it in the end, say:\n%s", said)
+	}
 }
 
 // A broker sends clients to an address at which another cluster answers. No command does anything there.
