@@ -35,7 +35,8 @@ func listTransactions(r *Request) {
 // kilobytes.
 const patternBytesMax = 255
 
-// isPattern tells whether a text is a regular expression of RE2. It does not compile it: x{1000} takes 170 kB then.
+// isPattern tells whether a text is a regular expression of RE2, of patternBytesMax at most. It does not compile it:
+// x{1000} takes 170 kB then.
 func isPattern(text string) bool {
 	if len(text) > patternBytesMax {
 		return false

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -35,5 +36,15 @@ func TestListTransactions(t *testing.T) {
 			(got.ErrorCode != 0) != (c.err != nil) || c.err != nil && got.ErrorCode != c.err.Code {
 			t.Errorf("%s: %+v", c.name, got)
 		}
+	}
+}
+
+func TestPatternIsNotCompiled(t *testing.T) {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	is := isPattern(strings.Repeat("x{1000}", 36))
+	runtime.ReadMemStats(&after)
+	if took := after.TotalAlloc - before.TotalAlloc; !is || took > 1<<20 {
+		t.Errorf("it is a pattern: %v, and takes %d bytes", is, took)
 	}
 }

@@ -270,7 +270,7 @@ func detail(err error) *string {
 // onlyOnce leaves out what a request names again: a few bytes may have a large answer, and would have it as often as
 // they are repeated. Null, which means all, stays null.
 //
-// A map took a fifth of the time of a request with 60,000 names, and the collector has to scan it. The table's
+// It has a table in place of a map, which took a fifth of the time of a request with 60,000 names. The table's
 // seed is random, so no client can choose names that collide.
 func onlyOnce[T any, K comparable](named []T, key func(T) K) []T {
 	if len(named) < 2 {

@@ -20,6 +20,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -40,8 +41,8 @@ import (
 //
 // ABUSE_SECONDS says how long (3), and ABUSE_ONLY a part of the names of what is thrown, which may take half as much
 // memory by itself. The healthy client is alone and under abuse in turns, so that a noisy minute of the machine hurts
-// both. The test prints the two p99; with ABUSE_P99=1 the second should be below twice the first, and the test fails
-// where it is above six times. Where the machine is noisy the ratio says little: a p99 alone above 2 ms tells of that.
+// both. The test prints the two p99 and the slowest answers; with ABUSE_P99=1 it holds them against their targets.
+// Where the machine is noisy the figures say little: a p99 alone above 2 ms tells of that.
 func TestAbuse(t *testing.T) {
 	seconds := envNumber(t, "ABUSE_SECONDS", 3)
 	secret, link := filepath.Join(t.TempDir(), "secret"), freeAddresses(t, 1)[0]
@@ -87,17 +88,8 @@ func TestAbuse(t *testing.T) {
 		before, during, during.Seconds()/before.Seconds(), most>>20)
 	t.Logf("its slowest answer: %v alone, %v under abuse", slices.Max(alone), slices.Max(abused))
 	if ratio := during.Seconds() / before.Seconds(); os.Getenv("ABUSE_P99") != "" {
-		verdict := "ok"
-		if ratio > 2 {
-			verdict = "missed"
-		}
-		t.Logf("p99 under abuse at most 2 times that alone: %.1f, %s", ratio, verdict)
-		if ratio > 6 {
-			t.Error("missed by more than three times")
-		}
-		if slices.Max(abused) > 3*100*time.Millisecond {
-			t.Error("an answer should come within 100 ms, and one has taken more than three times that")
-		}
+		judge(t, "p99 under abuse, in times that alone,", ratio, 2)
+		judge(t, "the slowest answer under abuse, in ms,", slices.Max(abused).Seconds()*1000, 100)
 	}
 
 	memoryMax := 800 << 20
@@ -113,6 +105,18 @@ func TestAbuse(t *testing.T) {
 	}
 	if end, _ := ends.Lookup("healthy", 0); end.Offset != int64(healthy.acknowledged) {
 		t.Errorf("%d records were acknowledged, the log ends at %d", healthy.acknowledged, end.Offset)
+	}
+}
+
+// judge reports whether a figure is within its limit. It fails the test where that is missed by more than three times.
+func judge(t *testing.T, what string, got, limit float64) {
+	t.Helper()
+	verdict := "ok"
+	if got > limit {
+		verdict = "missed"
+	}
+	if t.Logf("%s at most %v: %.1f, %s", what, limit, got, verdict); got > 3*limit {
+		t.Error("missed by more than three times")
 	}
 }
 
@@ -452,7 +456,9 @@ func strangers(link, admin string) map[string]abuse {
 	return map[string]abuse{
 		"a stranger's TLS handshake at the link": {10, often, func(ctx context.Context, _ string) error {
 			c, err := (&tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}).DialContext(ctx, "tcp", link)
-			if err != nil {
+			if errors.Is(err, syscall.ECONNREFUSED) { // which would pass for a hang-up
+				return errors.New("nobody listens at the link")
+			} else if err != nil {
 				return err
 			}
 			defer c.Close()

@@ -40,9 +40,9 @@ const (
 // proportion to what their clients have sent, and must not wait for those that cost a thousand times that.
 const denseRatio = 16
 
-// A body has its turn among others, among the dense ones, or alone where it is large or has a wide window. It begins
-// in the first of these, and again in the next where it proves to be too much for one. A codec holds up to
-// zstdWindowKept of what a few hundred bytes unpack to, so whoever waits for a turn holds nothing.
+// A body has its turn among others, among the dense ones, or alone where it is large or has a wide window. Which it is
+// shows only while it is unpacked, so it may be begun up to three times. A codec holds up to zstdWindowKept of what a
+// few hundred bytes unpack to, so whoever waits for a turn holds nothing.
 var (
 	among      = newTurns(max(8, runtime.GOMAXPROCS(0)))
 	amongDense = newTurns(max(1, runtime.GOMAXPROCS(0)/2))
