@@ -20,13 +20,14 @@ const windowSize = 64 << 10
 // A stream is the body of a compressed batch, unpacked piece by piece. So what a batch takes is a window of its body,
 // whatever the body unpacks to.
 type stream struct {
-	codec    Codec
-	from     io.Reader
-	window   []byte
-	maxBytes int
-	bytes    int   // that came so far
-	err      error // why no more come, unless it is the end
-	over     bool
+	codec     Codec
+	from      io.Reader
+	window    []byte
+	maxBytes  int
+	denseFrom int   // after how many bytes it gives way (errDense); 0 for never
+	bytes     int   // that came so far
+	err       error // why no more come, unless it is the end
+	over      bool
 }
 
 // largeBytes is how much a body may unpack to that is not unpacked alone: a few small requests with larger ones would
@@ -40,12 +41,15 @@ const (
 // proportion to what their clients have sent, and must not wait for those that cost a thousand times that.
 const denseRatio = 16
 
-// A body has its turn among others, among the dense ones, or alone where it is large or has a wide window. Which it is
-// shows only while it is unpacked, so it may be begun up to three times. A codec holds up to zstdWindowKept of what a
-// few hundred bytes unpack to, so whoever waits for a turn holds nothing.
+// errDense ends a dense body that has its turn among others, once somebody waits for one.
+var errDense = errors.New("a dense body gives way")
+
+// A body has its turn among others, among the dense ones that gave way, or alone where it is large or has a wide
+// window. Which it is shows only while it is unpacked, so it may be begun up to three times. A codec holds up to
+// zstdWindowKept of what a few hundred bytes unpack to, so whoever waits for a turn holds nothing.
 var (
 	among      = newTurns(max(8, runtime.GOMAXPROCS(0)))
-	amongDense = newTurns(max(1, runtime.GOMAXPROCS(0)/2))
+	amongDense = newTurns(runtime.GOMAXPROCS(0))
 	alone      sync.Mutex
 )
 
@@ -78,6 +82,12 @@ func (t *turns) give() {
 	t.free.Signal()
 }
 
+func (t *turns) hasWaiters() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.left < 0
+}
+
 // next moves rest, which is the end of the window, to its front, and fills it up. What was packed wrongly is an
 // INVALID_RECORD: its checksum was right, so the client would only send the same bytes again.
 func (s *stream) next(rest []byte) []byte {
@@ -93,6 +103,8 @@ func (s *stream) next(rest []byte) []byte {
 			s.over = true
 		case err != nil:
 			s.fail(err)
+		case 0 < s.denseFrom && s.denseFrom < s.bytes && among.hasWaiters():
+			s.err, s.over = errDense, true
 		}
 	}
 	return s.window[:n]
@@ -150,10 +162,11 @@ func (b Batch) unpack(maxBytes int, walk func(*fieldReader) error) error {
 	if codec == Snappy {
 		large = largeSnappyBytes
 	}
-	ordinary, dense := min(denseRatio*len(packed)+windowSize, maxBytes, large), min(maxBytes, large)
-	err := among.unpack(codec, packed, ordinary, walk)
-	if errors.Is(err, kerr.MessageTooLarge) && ordinary < dense {
-		err = amongDense.unpack(codec, packed, dense, walk)
+	u := unpacking{codec: codec, packed: packed, maxBytes: min(maxBytes, large), walk: walk}
+	u.denseFrom = denseRatio*len(packed) + windowSize
+	err := u.inTurn(among)
+	if u.denseFrom = 0; err == errDense {
+		err = u.inTurn(amongDense)
 	}
 	isWide := codec == Zstd && zstdWindow(packed) > zstdWindowKept
 	switch isLarge := errors.Is(err, kerr.MessageTooLarge); {
@@ -162,43 +175,54 @@ func (b Batch) unpack(maxBytes int, walk func(*fieldReader) error) error {
 	}
 	alone.Lock()
 	defer alone.Unlock()
-	u := lastLarge.Value()
-	if u == nil {
-		u = &largeUnpackers{zstd: zstdUnpacker{windowMax: zstdWindowMax}}
-		lastLarge = weak.Make(u)
+	kept := lastLarge.Value()
+	if kept == nil {
+		kept = &largeUnpackers{zstd: zstdUnpacker{windowMax: zstdWindowMax}}
+		lastLarge = weak.Make(kept)
 	}
-	switch {
+	switch u.maxBytes = maxBytes; {
 	case isWide: // it may refer back further than the others keep
-		return unpackWith(&u.zstd, codec, packed, maxBytes, walk)
+		return u.with(&kept.zstd)
 	case codec == Snappy:
-		return unpackWith(&u.snappy, codec, packed, maxBytes, walk)
+		return u.with(&kept.snappy)
 	}
-	return unpackKept(codec, packed, maxBytes, walk)
+	return u.withPooled()
 }
 
-// unpack unpacks a body in one of the turns.
-func (t *turns) unpack(codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
-	t.take()
-	defer t.give()
-	return unpackKept(codec, packed, maxBytes, walk)
+// An unpacking is one attempt at a body. Its fields are those of Batch.unpack and of a stream.
+type unpacking struct {
+	codec               Codec
+	packed              []byte
+	maxBytes, denseFrom int
+	walk                func(*fieldReader) error
 }
 
-// unpackKept unpacks with what was kept of an earlier body.
-func unpackKept(codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
-	u := unpackers[codec].Get().(unpacker)
-	defer unpackers[codec].Put(u)
-	return unpackWith(u, codec, packed, maxBytes, walk)
+func (u *unpacking) inTurn(of *turns) error {
+	of.take()
+	defer of.give()
+	return u.withPooled()
 }
 
-func unpackWith(u unpacker, codec Codec, packed []byte, maxBytes int, walk func(*fieldReader) error) error {
+// withPooled unpacks with what was kept of an earlier body.
+func (u *unpacking) withPooled() error {
+	from := unpackers[u.codec].Get().(unpacker)
+	defer unpackers[u.codec].Put(from)
+	return u.with(from)
+}
+
+func (u *unpacking) with(from unpacker) error {
 	s := streams.Get().(*stream)
 	defer streams.Put(s)
-	*s = stream{codec: codec, from: u, window: s.window, maxBytes: maxBytes}
-	if err := u.open(packed, maxBytes); err != nil {
+	*s = stream{codec: u.codec, from: from, window: s.window, maxBytes: u.maxBytes, denseFrom: u.denseFrom}
+	if err := from.open(u.packed, u.maxBytes); err != nil {
 		s.fail(err)
 	}
-	defer u.close()
-	return walk(&fieldReader{more: s})
+	defer from.close()
+	err := u.walk(&fieldReader{more: s})
+	if err != nil && s.err == errDense { // whatever the walk has made of it
+		return errDense
+	}
+	return err
 }
 
 type gzipUnpacker struct {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
@@ -198,11 +199,11 @@ func TestZstdWindows(t *testing.T) {
 				t.Fatalf("the frame asks for %d bytes", zstdWindow(packed.Bytes()))
 			}
 			b := repack(plain, Zstd, packed.Bytes())
-			narrow := unpackWith(&zstdUnpacker{windowMax: zstdWindowKept}, Zstd, packed.Bytes(), 64<<20,
-				func(f *fieldReader) error {
-					_, err := checkBody(f, b, roomy, now)
-					return err
-				})
+			u := unpacking{codec: Zstd, packed: packed.Bytes(), maxBytes: 64 << 20, walk: func(f *fieldReader) error {
+				_, err := checkBody(f, b, roomy, now)
+				return err
+			}}
+			narrow := u.with(&zstdUnpacker{windowMax: zstdWindowKept})
 			if (narrow != nil) != c.wide {
 				t.Errorf("with the kept window: %v", narrow)
 			}
@@ -325,7 +326,9 @@ func TestOrdinaryBatchOvertakesBombs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unpacked := make(chan struct{})
 		defer close(unpacked)
-		for range 8 + runtime.GOMAXPROCS(0) {
+		defer func(t *turns) { among = t }(among)
+		among = newTurns(0)
+		for range 3 {
 			go bomb.unpack(64<<20, func(f *fieldReader) error {
 				_, err := checkBody(f, bomb, wide(64<<20), now)
 				if err == nil {
@@ -335,10 +338,25 @@ func TestOrdinaryBatchOvertakesBombs(t *testing.T) {
 			})
 		}
 		synctest.Wait()
+		// There is one turn, once all wait for it.
+		time.AfterFunc(time.Second, among.give)
 		if _, err := Validate(ordinary, wide(64<<20), now); err != nil { // where it waits, synctest finds a deadlock
 			t.Error(err)
 		}
 	})
+}
+
+// A dense body is begun once where nobody waits for its turn.
+func TestDenseBodyGoesOnByItself(t *testing.T) {
+	dense, walks := build(t, Builder{Codec: Zstd}, Record{Timestamp: now, Value: make([]byte, 1<<20)}), 0
+	err := dense.unpack(64<<20, func(f *fieldReader) error {
+		walks++
+		_, err := checkBody(f, dense, wide(64<<20), now)
+		return err
+	})
+	if err != nil || walks != 1 {
+		t.Errorf("%d walks: %v", walks, err)
+	}
 }
 
 // A request with many batches gives its turn and asks for the next at once. It must not overtake a waiting request.
