@@ -27,10 +27,8 @@ func (c *Controller) alterConfigs(out *partition.Outcome, r *kmsg.AlterConfigsRe
 	for i := range r.Resources {
 		q := &r.Resources[i]
 		resource := resourceOf(q)
-		values, err := replaced(q)
-		if err == nil {
-			err = c.setConfig(out, resource, values, r.ValidateOnly, count[resource])
-		}
+		err := c.setConfig(out, resource, count[resource], r.ValidateOnly,
+			func() (map[string]string, error) { return replaced(q) })
 		response.Resources = append(response.Resources, kmsg.AlterConfigsResponseResource{
 			ResourceType: q.ResourceType, ResourceName: q.ResourceName,
 			ErrorCode: kafka.Code(err), ErrorMessage: kafka.Message(err),
@@ -52,10 +50,8 @@ func (c *Controller) incrementalAlterConfigs(
 	for i := range r.Resources {
 		q := &r.Resources[i]
 		resource := resourceOf(q)
-		values, err := c.altered(resource, q)
-		if err == nil {
-			err = c.setConfig(out, resource, values, r.ValidateOnly, count[resource])
-		}
+		err := c.setConfig(out, resource, count[resource], r.ValidateOnly,
+			func() (map[string]string, error) { return c.altered(resource, q) })
 		response.Resources = append(response.Resources, kmsg.IncrementalAlterConfigsResponseResource{
 			ResourceType: q.ResourceType, ResourceName: q.ResourceName,
 			ErrorCode: kafka.Code(err), ErrorMessage: kafka.Message(err),
@@ -118,12 +114,18 @@ func (c *Controller) altered(
 	return values, nil
 }
 
-// setConfig makes the settings of a resource that stands in the request so many times.
+// setConfig makes the settings of a resource that stands in the request so many times. It works them out only where
+// that is once: they may be large, however little the request says.
 func (c *Controller) setConfig(
-	out *partition.Outcome, r metadata.Resource, values map[string]string, validateOnly bool, times int,
+	out *partition.Outcome, r metadata.Resource, times int, validateOnly bool,
+	settings func() (map[string]string, error),
 ) error {
 	if times > 1 {
 		return errDuplicateResource
+	}
+	values, err := settings()
+	if err != nil {
+		return err
 	}
 	if err := c.checkResource(r, values); err != nil || validateOnly {
 		return err
