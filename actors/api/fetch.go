@@ -39,6 +39,10 @@ func fetch(r *Request) {
 	f.ask()
 }
 
+// batchesMax is how many batches from memory a fetch gets, or holds while it waits. No credits count them until the
+// answer is made, and there may be hundreds of thousands in a tail.
+const batchesMax = 4096
+
 // fetching is a fetch request that is being served.
 type fetching struct {
 	r        *Request
@@ -152,7 +156,7 @@ func (f *fetching) maybePick() {
 	if f.picked || f.unheard > 0 {
 		return
 	}
-	bytes, waiting, known := 0, 0, 0
+	bytes, batches, waiting, known := 0, 0, 0, 0
 	for _, p := range f.parts {
 		if p.unknown {
 			continue
@@ -163,13 +167,13 @@ func (f *fetching) maybePick() {
 			f.pick()
 			return
 		}
-		bytes += p.answer.Bytes()
+		bytes, batches = bytes+p.answer.Bytes(), batches+len(p.answer.Batches)
 		if p.waits {
 			waiting++
 		}
 	}
 	switch {
-	case f.enough || bytes >= int(f.q.MinBytes) || f.q.MaxWaitMillis <= 0 || known == 0:
+	case f.enough || bytes >= int(f.q.MinBytes) || batches >= batchesMax || f.q.MaxWaitMillis <= 0 || known == 0:
 		f.pick()
 	case waiting < known:
 		for _, p := range f.parts {
@@ -213,7 +217,7 @@ func (f *fetching) pick() {
 		f.r.drop(p.reply)
 	}
 	f.r.setDeadline(f.r.env.System.Now().Add(patience), f.expired)
-	left, first := f.bytesMax, true
+	left, batches, first := f.bytesMax, 0, true
 	for _, p := range f.parts {
 		if p.err != nil || p.answer == nil || left <= 0 && !first {
 			continue
@@ -225,11 +229,11 @@ func (f *fetching) pick() {
 			continue
 		}
 		for _, b := range p.answer.Batches {
-			if len(b) > limit && !first {
+			if len(b) > limit && !first || batches == batchesMax {
 				break
 			}
 			p.batches = append(p.batches, b)
-			left, limit, first = left-len(b), limit-len(b), false
+			left, limit, batches, first = left-len(b), limit-len(b), batches+1, false
 		}
 	}
 	f.r.whenAnswered(f.finish)
@@ -259,8 +263,10 @@ func (f *fetching) read(p *fetchPart, cold partition.ColdRead, limit int, first 
 
 func (f *fetching) finish() {
 	answer := &fetchAnswer{sessionID: f.context.begin(f.r.env.System.Now())}
+	f.r.FoundNothing = true
 	for _, p := range f.parts {
 		a := p.respond(f.r)
+		f.r.FoundNothing = f.r.FoundNothing && len(a.batches) == 0
 		if f.context.include(p.fetchPartition, a) {
 			answer.add(p, a)
 		}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -231,6 +232,19 @@ func TestFetchOfWhatIsColdElsewhere(t *testing.T) {
 	b.reply(next[*messages.ReadCold](b).Reply, fetched(batch(t, 0, 3, 10)), nil)
 	if a := response[*kmsg.FetchResponse](b, r); a == nil || len(a.Topics[0].Partitions[0].RecordBatches) == 0 {
 		t.Errorf("%+v", a)
+	}
+}
+
+// A fetch neither holds any number of small batches while it waits for min.bytes, nor copies them into its answer.
+func TestFetchOfManySmallBatches(t *testing.T) {
+	b := newBench(t, nil)
+	q := fetchRequest(11, 0)
+	q.MinBytes, q.MaxBytes, q.Topics[0].Partitions[0].PartitionMaxBytes = 1<<20, 1<<20, 1<<20
+	r, small := b.send(q), batch(t, 0, 1, 1)
+	b.reply(question[*partition.Fetch](b).Reply, fetched(slices.Repeat([]record.Batch{small}, batchesMax+1)...), nil)
+	a := response[*kmsg.FetchResponse](b, r)
+	if a == nil || len(a.Topics[0].Partitions[0].RecordBatches) != batchesMax*len(small) || r.FoundNothing {
+		t.Errorf("it is answered: %v; it has found nothing: %v", a != nil, r.FoundNothing)
 	}
 }
 

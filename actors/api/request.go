@@ -28,6 +28,9 @@ type Request struct {
 	Held   int // credits that it holds until it is answered or waits; they are its connection's business
 	Waits  int // likewise, those that it holds while it waits for other clients
 	Body   kmsg.Request
+	// CouldNotWait is set by its connection, where there were no credits to wait. FoundNothing is set by a fetch that
+	// is answered without records.
+	CouldNotWait, FoundNothing bool
 	// Buffers hold parts of its response. The connection gives them back once that is written (actors.GiveBuffer).
 	Buffers [][]byte
 
@@ -54,13 +57,13 @@ type Request struct {
 }
 
 // Cost is about how many bytes the request and its answer may take, as far as is known before it is served. Where the
-// answer does not depend on how much is asked, such as for all topics, it may be as large as that to a fetch: a client
-// that reads none would get any number of them for a few bytes each.
+// answer does not depend on how much is asked, such as for all topics, it may be as large as fetch.max.bytes: a client
+// that reads none would get any number of them for a few bytes each. So may that to a fetch, whatever its max.bytes: it
+// gets one batch however large, and has several times the size of small ones while it is made.
 func (r *Request) Cost() int {
-	switch q := r.Body.(type) {
-	case *kmsg.FetchRequest:
-		return r.Weight + min(max(0, int(q.MaxBytes)), r.env.FetchBytesMax)
-	case *kmsg.MetadataRequest, *kmsg.DescribeConfigsRequest, *kmsg.ListConfigResourcesRequest,
+	switch r.Body.(type) {
+	case *kmsg.FetchRequest,
+		*kmsg.MetadataRequest, *kmsg.DescribeConfigsRequest, *kmsg.ListConfigResourcesRequest,
 		*kmsg.DescribeTopicPartitionsRequest, *kmsg.DescribeLogDirsRequest, *kmsg.ListPartitionReassignmentsRequest,
 		*kmsg.ListGroupsRequest, *kmsg.DescribeGroupsRequest, *kmsg.OffsetFetchRequest, *kmsg.JoinGroupRequest,
 		*kmsg.SyncGroupRequest:

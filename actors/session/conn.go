@@ -44,7 +44,7 @@ type conn struct {
 	inFrame bool          // the reader has begun with a request
 	fresh   int           // bytes of it that have come since slow
 	queued  atomic.Bool   // the reader waits for finishing credits
-	muted   atomic.Bool   // a request could not wait, so the next one is read after mutedFor
+	muted   atomic.Bool   // a fetch has found nothing and could not wait; see mutedFor
 	written chan struct{} // closed when the writer has ended
 	ended   chan struct{} // closed when closing is set
 
@@ -104,6 +104,9 @@ func (c *conn) answered(r *api.Request, n int) {
 		return
 	}
 	c.giveBack(r)
+	if r.CouldNotWait && r.FoundNothing {
+		c.muted.Store(true)
+	}
 	if c.unsent == 0 {
 		c.nothingToWrite()
 	}
@@ -138,7 +141,7 @@ func (c *conn) Parked(r *api.Request) bool {
 	c.changed.Broadcast()
 	waits := r.Weight / 2 // the rest was garbage
 	if c.waiting+waits > freeWeight/2 && c.l.waiting.IsShort() {
-		c.muted.Store(true)
+		r.CouldNotWait = true
 		return false
 	}
 	r.Waits = waits
@@ -307,7 +310,8 @@ func (c *conn) readAll() error {
 	}
 }
 
-// mutedFor keeps a consumer whose fetches can't wait from asking a thousand times a second.
+// mutedFor is how long the next request of a muted connection is left unread. Its consumer would ask a thousand times
+// a second otherwise.
 const mutedFor = 50 * time.Millisecond
 
 // readRequest reads one request and has it served.

@@ -101,11 +101,15 @@ func TestWaitingRequests(t *testing.T) {
 	if !first.Parked(large) {
 		t.Error("the first does not wait")
 	}
-	if second.Parked(request(3 << 20)) {
-		t.Error("a large one waits when there is no memory left")
-	}
-	if first.muted.Load() || !second.muted.Load() {
-		t.Error("want the connection muted whose request could not wait, and no other")
+	for _, foundNothing := range []bool{false, true} {
+		r := request(3 << 20)
+		if second.Parked(r) {
+			t.Error("a large one waits when there is no memory left")
+		}
+		r.FoundNothing = foundNothing
+		if second.Answered(r, nil); second.muted.Load() != foundNothing {
+			t.Errorf("it has found nothing: %v; its connection is muted: %v", foundNothing, !foundNothing)
+		}
 	}
 	for range 2 {
 		if !second.Parked(request(freeWeight / 2)) {

@@ -22,7 +22,8 @@
 // A request that waits for one stage holds nothing of that stage or a later one, so that requests can't deadlock. The
 // first four have half of queued.max.request.bytes each, and waiting has all of it. The limit of answers comes with
 // api.Env. No request waits for waiting credits. Without them a connection's fetches may still wait for about 60
-// partitions together. Any other is answered at once with what there is, and its connection is muted for 50 ms.
+// partitions together. Any other is answered at once with what there is; where that is nothing, its connection is
+// muted for 50 ms.
 //
 // Only a read from the store waits for answer credits. Any other answer is made at once and takes its credits
 // afterwards, even beyond the limit. So the limit does not bound answers that clients do not read: only the limits of
