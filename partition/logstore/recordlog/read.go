@@ -133,17 +133,19 @@ func (r *reader) read(b []byte, at Position) error {
 // readAhead has the disk begin with all stretches of the open file, which it would otherwise be asked for one after the
 // other. Where they are dense it reads what lies between them too: that is most often wanted next, by the readers of
 // other partitions. Six partitions of 16 KiB batches are so read at 1,370 MB/s, and at 870 without; eight of a hundred
-// at 880 and 330 (BenchmarkColdRead). It does nothing where the first byte and the last are in the page cache: the
-// calls would take a ninth of a fetch's CPU there.
+// at 880 and 330 (BenchmarkColdRead). A dense span is not asked for where both its ends are in the page
+// cache: the calls would take a ninth of a fetch's CPU there. The ends of a sparse one say nothing of its middle.
 func (r *reader) readAhead(stretches []stretch) {
 	n, wanted := 0, int64(0)
 	for ; n < len(stretches) && stretches[n].file.Base == r.file.Base; n++ {
 		wanted += int64(stretches[n].bytes())
 	}
 	switch from, to := stretches[0].places[0].Position, stretches[n-1].end(); {
-	case n == 1, isCached(r.open, int64(from-r.file.Base)) && isCached(r.open, int64(to-1-r.file.Base)):
+	case n == 1:
 	case from < to && IsDense(wanted, int64(to-from)):
-		r.prefetch(from, to)
+		if !isCached(r.open, int64(from-r.file.Base)) || !isCached(r.open, int64(to-1-r.file.Base)) {
+			r.prefetch(from, to)
+		}
 	default:
 		for _, s := range stretches[:n] {
 			r.prefetch(s.places[0].Position, s.end())
