@@ -25,6 +25,10 @@ type Fetch struct {
 	AnyReplica bool
 }
 
+// FetchBatchesMax is how many batches from memory a fetch gets, or holds while it waits. A tail may have hundreds of
+// thousands, and no credits count them until the answer is made.
+const FetchBatchesMax = 4096
+
 // Fetched answers Fetch.
 type Fetched struct {
 	HighWatermark    kafka.Offset

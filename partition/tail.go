@@ -55,16 +55,17 @@ func (t *tail) add(now time.Time, index consensus.Index, b record.Batch, leads b
 	t.bytes += int64(len(b))
 	t.budget.used.Add(int64(len(b)))
 	bytesMax := int64(followerTailBytesMax)
-	if t.overflows = t.overflows && leads; leads {
+	if leads {
 		bytesMax = leaderTailBytesMax
 	}
 	for len(t.batches) > 1 && (t.bytes > bytesMax || t.bytes > tailBytesMin && t.budget.used.Load() > t.budget.limit) {
 		if leads {
 			t.budget.held.Store(now.UnixNano() - t.added[0])
 		}
-		t.overflows = leads && t.batches[0].BaseOffset() >= t.fetched
+		t.overflows = t.batches[0].BaseOffset() >= t.fetched
 		t.drop(1)
 	}
+	t.overflows = t.overflows && leads
 }
 
 // Release gives back what the partition has of the node's memory for recent batches, however it has ended. Nothing of
@@ -84,15 +85,15 @@ func (t *tail) drop(n int) {
 	}
 }
 
-// read returns the batches from the one that holds offset o on that begin before upto, up to maxBytes but at least one;
-// ok is false where the tail begins after o.
+// read returns the batches from the one that holds offset o on that begin before upto, up to maxBytes and
+// FetchBatchesMax, but at least one; ok is false where the tail begins after o.
 func (t *tail) read(o, upto kafka.Offset, maxBytes int) (batches []record.Batch, ok bool) {
 	if len(t.batches) == 0 || t.batches[0].BaseOffset() > o {
 		return nil, false
 	}
 	from := sort.Search(len(t.batches), func(i int) bool { return t.batches[i].BaseOffset() > o }) - 1
 	size, to := 0, from
-	for to < len(t.batches) && t.batches[to].BaseOffset() < upto {
+	for to < min(len(t.batches), from+FetchBatchesMax) && t.batches[to].BaseOffset() < upto {
 		if size += len(t.batches[to]); to > from && size > maxBytes {
 			break
 		}

@@ -85,17 +85,17 @@ func TestTailOverflows(t *testing.T) {
 	}
 }
 
-// A reader gets no batch that begins where it may not read any more.
+// A reader gets no batch that begins where it may not read any more, and FetchBatchesMax at most.
 func TestTailEndsWhereAReaderMayRead(t *testing.T) {
 	kept := tail{budget: NewTails(1 << 20)}
-	for i := range 3 {
+	for i := range FetchBatchesMax + 2 {
 		w := record.Builder{}
 		w.Add(record.Record{})
 		b := build(t, &w)
 		b.Stamp(kafka.Offset(i), 1)
 		kept.add(time.Time{}, consensus.Index(i+1), b, true)
 	}
-	for upto, want := range map[kafka.Offset]int{1: 0, 2: 1, 3: 2} {
+	for upto, want := range map[kafka.Offset]int{1: 0, 2: 1, 3: 2, FetchBatchesMax + 2: FetchBatchesMax} {
 		if batches, ok := kept.read(1, upto, 1<<20); !ok || len(batches) != want {
 			t.Errorf("%d batches from offset 1 up to %d, want %d", len(batches), upto, want)
 		}

@@ -39,10 +39,6 @@ func fetch(r *Request) {
 	f.ask()
 }
 
-// batchesMax is how many batches from memory a fetch gets, or holds while it waits. No credits count them until the
-// answer is made, and there may be hundreds of thousands in a tail.
-const batchesMax = 4096
-
 // fetching is a fetch request that is being served.
 type fetching struct {
 	r        *Request
@@ -173,7 +169,7 @@ func (f *fetching) maybePick() {
 		}
 	}
 	switch {
-	case f.enough || bytes >= int(f.q.MinBytes) || batches >= batchesMax || f.q.MaxWaitMillis <= 0 || known == 0:
+	case f.enough, bytes >= int(f.q.MinBytes), batches >= partition.FetchBatchesMax, f.q.MaxWaitMillis <= 0, known == 0:
 		f.pick()
 	case waiting < known:
 		for _, p := range f.parts {
@@ -229,7 +225,7 @@ func (f *fetching) pick() {
 			continue
 		}
 		for _, b := range p.answer.Batches {
-			if len(b) > limit && !first || batches == batchesMax {
+			if len(b) > limit && !first || batches == partition.FetchBatchesMax {
 				break
 			}
 			p.batches = append(p.batches, b)

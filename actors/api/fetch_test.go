@@ -241,9 +241,11 @@ func TestFetchOfManySmallBatches(t *testing.T) {
 	q := fetchRequest(11, 0)
 	q.MinBytes, q.MaxBytes, q.Topics[0].Partitions[0].PartitionMaxBytes = 1<<20, 1<<20, 1<<20
 	r, small := b.send(q), batch(t, 0, 1, 1)
-	b.reply(question[*partition.Fetch](b).Reply, fetched(slices.Repeat([]record.Batch{small}, batchesMax+1)...), nil)
+	tooMany := slices.Repeat([]record.Batch{small}, partition.FetchBatchesMax+1)
+	b.reply(question[*partition.Fetch](b).Reply, fetched(tooMany...), nil)
 	a := response[*kmsg.FetchResponse](b, r)
-	if a == nil || len(a.Topics[0].Partitions[0].RecordBatches) != batchesMax*len(small) || r.FoundNothing {
+	want := partition.FetchBatchesMax * len(small)
+	if a == nil || len(a.Topics[0].Partitions[0].RecordBatches) != want || r.FoundNothing {
 		t.Errorf("it is answered: %v; it has found nothing: %v", a != nil, r.FoundNothing)
 	}
 }
