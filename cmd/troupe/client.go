@@ -22,6 +22,7 @@ import (
 type broker struct {
 	c         *console
 	bootstrap []string
+	first     *answer  // nil before the first client
 	lookout   *lookout // of the newest client
 }
 
@@ -38,26 +39,24 @@ func withBroker(c *console, cmd *cobra.Command, json string) *broker {
 // connect returns a client, once a broker has answered, and one of those that it names does so at the address that it
 // gives to clients: each client goes on with these.
 func (b *broker) connect(ctx context.Context, o ...kgo.Opt) (*kgo.Client, error) {
-	first, err := b.firstAnswer(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := b.checkNamed(ctx, first); err != nil {
-		return nil, failed(err)
-	}
-	if !first.hasController { // what needs one is tried for half a minute
-		b.c.hint(errNoController.Error())
-	}
-	tried := first.tried
-	if b.lookout == nil {
+	if b.first == nil {
+		first, err := b.firstAnswer(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if err := b.checkNamed(ctx, first); err != nil {
+			return nil, failed(err)
+		}
+		if !first.hasController { // what needs one is tried for half a minute
+			b.c.hint(errNoController.Error())
+		}
 		b.c.warnOfSilent(first.silent())
-	} else { // the command's second client
-		tried = b.lookout.tried
+		b.first = first
 	}
 	b.lookout = newLookout(b.c)
-	b.lookout.tried = tried
+	b.lookout.tried = b.first.tried
 	// Not the others: a client begins with any of its seeds, and waits 20 seconds for one that is frozen.
-	return newClient(first.address, append(o, kgo.WithHooks(b.lookout))...)
+	return newClient(b.first.address, append(o, kgo.WithHooks(b.lookout))...)
 }
 
 // newClient returns a client that begins with the broker at an address.
