@@ -34,6 +34,9 @@ const (
 	freeWeight  = 128 << 10
 )
 
+func isSmall(r *api.Request) bool { return r.Size <= smallBytes && r.Weight <= smallWeight }
+func isFree(r *api.Request) bool  { return isSmall(r) && r.Weight <= freeWeight }
+
 // A conn is a connection with its two goroutines.
 type conn struct {
 	l      *Listener
@@ -170,7 +173,7 @@ func (c *conn) giveBack(r *api.Request) {
 
 // creditsFor returns the credits with which a request is served, and how many of them the connection holds.
 func (c *conn) creditsFor(r *api.Request) (*actors.Credits, *int) {
-	if r.Size <= smallBytes && freeWeight < r.Weight && r.Weight <= smallWeight {
+	if isSmall(r) && !isFree(r) {
 		return c.l.heavy, &c.heavy
 	}
 	return c.l.requests, &c.serving
@@ -220,7 +223,7 @@ func (c *conn) awaitRoom(length int) bool {
 // read it. It returns false where the connection is over.
 func (c *conn) admit(r *api.Request) bool {
 	credits, held := c.creditsFor(r)
-	if r.Size <= smallBytes && r.Weight <= freeWeight {
+	if isFree(r) {
 		credits.Take(r.Weight)
 	} else {
 		c.progress(time.Time{}) // it waits for others now

@@ -215,16 +215,21 @@ func saidOfReassignment(response any, err error, wrote bool) string {
 	return said(response, err, wrote)
 }
 
-// Reassignments of one topic in one request are one row, and the list shows what is under way, as Kafka shows it.
-// A topic that is named again is still one row, with what both places ask for.
-func TestReassignmentNamesTopicAgain(t *testing.T) {
+// labWithTopic returns a lab of three brokers and the topic t, whose partitions are on brokers 1 and 2.
+func labWithTopic(t *testing.T, partitions int32) *lab {
 	l := newLab(t, 1, 2, 3)
 	q := topic("t", -1)
-	for i := range int32(2) {
+	for i := range partitions {
 		q.ReplicaAssignment = append(q.ReplicaAssignment,
 			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: []int32{1, 2}})
 	}
 	l.create(q)
+	return l
+}
+
+// A topic that is named again is still one row, with what both places ask for.
+func TestReassignmentNamesTopicAgain(t *testing.T) {
+	l := labWithTopic(t, 2)
 	r, before := alter(2, 3), len(l.rows)
 	r.Topics = append(r.Topics, alterOf("t", 1, 3, 1).Topics...)
 	l.ask(r)
@@ -233,14 +238,9 @@ func TestReassignmentNamesTopicAgain(t *testing.T) {
 	}
 }
 
+// Reassignments of one topic in one request are one row, and the list shows what is under way, as Kafka shows it.
 func TestListReassignments(t *testing.T) {
-	l := newLab(t, 1, 2, 3)
-	q := topic("t", -1)
-	for i := range int32(4) {
-		q.ReplicaAssignment = append(q.ReplicaAssignment,
-			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: []int32{1, 2}})
-	}
-	l.create(q)
+	l := labWithTopic(t, 4)
 	r := alter(2, 3)
 	for _, p := range []int32{2, 3} {
 		r.Topics[0].Partitions = append(r.Topics[0].Partitions,

@@ -140,7 +140,7 @@ func (i *Image) PartitionCount() int { return len(i.byNumber) }
 
 // DeletedPartitions is how many partitions are gone for ever.
 func (i *Image) DeletedPartitions() int {
-	return int(i.counter(nextPartition, firstPartition)-firstPartition) - len(i.byNumber)
+	return int(i.counter(nextPartition, firstPartition)-firstPartition) - i.PartitionCount()
 }
 
 // DeletedSince returns the ids of the topics that an earlier image has and this one has not any more, in no order.
