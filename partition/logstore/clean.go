@@ -24,6 +24,10 @@ const (
 	dumpsFreed = 50
 	// damagedRounds is after how many rounds damaged files are tried again, so that replicas hear of the damage again.
 	damagedRounds = 60
+	// dumpCheckRounds is after how many rounds the dump is read through again: a day's.
+	dumpCheckRounds = 8640
+	// roundMax is after how long a round begins with no further file. The next one sees what has become empty since.
+	roundMax = 10 * time.Second
 	// quietBytes is two blocks. A log that grows by less in a round is quiet, and its index is saved (survey).
 	quietBytes = 8 << 10
 )
@@ -34,7 +38,8 @@ const (
 // The log is in the order of time. So where all topics are kept equally long, retention empties whole files. Where
 // they are not, the survivors of a file are copied to the next generation, apart from younger data. They are copied
 // again only when some among them end in their turn: a byte is copied once for each retention that is shorter than
-// its own, and once more where a file is cleaned while only some of such data in it has ended.
+// its own, and once more where a file is cleaned while only some of such data in it has ended. What counts is how long
+// data lives: one retention.bytes is several retentions for partitions that are written at different rates.
 type cleaner struct {
 	store     *Store
 	fetched   fetchCounts
@@ -54,11 +59,13 @@ type cleaner struct {
 	dump           dump
 	isIndexDamaged bool                        // so that no dump can be made of it
 	damaged        map[recordlog.Position]bool // files that can't be emptied
+	dropped        map[recordlog.Position]bool // files that are to be cleaned because of a drop
 	hasOld         bool                        // there may be rows of an earlier format
 }
 
 func (c *cleaner) init(s *Store) {
-	c.store, c.copiers, c.damaged, c.hasOld = s, map[int]*recordlog.Writer{}, map[recordlog.Position]bool{}, true
+	c.store, c.copiers, c.hasOld = s, map[int]*recordlog.Writer{}, true
+	c.damaged, c.dropped = map[recordlog.Position]bool{}, map[recordlog.Position]bool{}
 }
 
 // run cleans on a timer, and at each look at a full disk, until the store is closed.
@@ -92,22 +99,23 @@ func (s *Store) Clean(ctx context.Context) error {
 		if c.rounds++; c.rounds%damagedRounds == 0 {
 			clear(c.damaged)
 		}
-		errSeal := errors.Join(s.seal(), c.settle(c.dumpBehindDamage()))
+		errSeal := errors.Join(s.seal(), c.settle(c.dumpBehindDamage()), c.settle(c.checkDump()))
 		victims, err = c.choose()
 		return errors.Join(errSeal, c.settle(err))
 	})
-	errFree := s.freeFiles(ctx, victims)
+	errFree := s.freeFiles(ctx, victims, time.Now().Add(roundMax))
 	return errors.Join(errChoose, errFree, s.withCleaner(func(c *cleaner) error {
 		defer func() { c.buffer = nil }()
 		return errors.Join(c.settle(c.sortFetched(ctx)), c.settle(c.moveOld(ctx)))
 	}))
 }
 
-// freeFiles frees one file after the other, so that Mend need not wait for the whole round.
-func (s *Store) freeFiles(ctx context.Context, victims []usage) error {
+// freeFiles frees one file after the other, so that Mend need not wait for the whole round. It ends with the
+// file that it has copied from when a time has come.
+func (s *Store) freeFiles(ctx context.Context, victims []usage, until time.Time) error {
 	for _, v := range victims {
 		err := s.withCleaner(func(c *cleaner) error { return c.settle(c.passOver(v.File, c.free(ctx, v))) })
-		if err = cmp.Or(err, ctx.Err()); err != nil {
+		if err = cmp.Or(err, ctx.Err()); err != nil || v.live > 0 && time.Now().After(until) {
 			return err
 		}
 	}
@@ -153,16 +161,16 @@ func (c *cleaner) close() (err error) {
 
 // choose returns the files that this round is to free.
 func (c *cleaner) choose() ([]usage, error) {
-	share, err := c.survey()
-	if err != nil {
+	if err := c.survey(); err != nil {
 		return nil, err
 	}
 	files := c.files()
 	live, waste := sum(files)
 	c.store.counters.liveBytes.Store(live)
 	c.store.counters.wasteBytes.Store(waste)
-	victims, isOver := chooseVictims(files, share)
-	if victims, err = c.keepForDump(victims, isOver || share < wasteAlways); err != nil {
+	victims, isUrgent := chooseVictims(files, c.store.room.isFull())
+	victims, err := c.keepForDump(victims, isUrgent)
+	if err != nil {
 		return nil, err
 	}
 	return victims, nil
@@ -182,9 +190,8 @@ func (c *cleaner) passOver(f recordlog.File, err error) error {
 	return nil
 }
 
-// survey brings the index's count of live bytes up to date, and returns the share of waste from which on a file is
-// worth cleaning.
-func (c *cleaner) survey() (share float64, err error) {
+// survey brings the index's count of live bytes up to date, and notes the files of which a drop has taken much.
+func (c *cleaner) survey() error {
 	s := c.store
 	// The last block of a quiet log may be lost together with the sync point in it. Then only the index knows of the
 	// writes there.
@@ -193,19 +200,23 @@ func (c *cleaner) survey() (share float64, err error) {
 	c.surveyed = applied
 	if proper := s.records.Files(0); isQuiet || len(proper) > 0 && saved < proper[len(proper)-1].Base {
 		if err := s.save(); err != nil {
-			return 0, err
+			return err
 		}
 	}
 	if err := s.index.sweep(); err != nil {
-		return 0, err
+		return err
 	}
-	switch wasDropped, err := s.index.count(); {
-	case s.room.isFull():
-		return wasteWhenFull, err
-	case wasDropped:
-		return wasteAfterDrop, err
+	before := s.index.liveBytes()
+	wasDropped, err := s.index.count()
+	if !wasDropped || err != nil {
+		return err
 	}
-	return wasteAlways, nil
+	for _, f := range c.files() {
+		if f.wasteShare() >= wasteAfterDrop || f.share(before[f.Base]-f.live) >= wasteOfDrop {
+			c.dropped[f.Base] = true
+		}
+	}
+	return nil
 }
 
 // files returns those that no partition writes to and no restart needs, oldest first.
@@ -214,12 +225,15 @@ func (c *cleaner) files() (files []usage) {
 	proper, saved := s.records.Files(0), s.index.savedUpto()
 	live := s.index.liveBytes() // after saved, so that it has the runs before that position
 	for i := 0; i+1 < len(proper) && proper[i+1].Base <= saved; i++ {
-		files = append(files, usage{proper[i], live[proper[i].Base], proper[i+1].Base})
+		files = append(files, usage{File: proper[i], next: proper[i+1].Base})
 	}
 	for generation := 1; generation < generations; generation++ {
 		for _, f := range s.records.Files(generation) {
-			files = append(files, usage{File: f, live: live[f.Base]})
+			files = append(files, usage{File: f})
 		}
+	}
+	for i, f := range files {
+		files[i].live, files[i].isDropped = live[f.Base], c.dropped[f.Base]
 	}
 	return slices.DeleteFunc(files, func(f usage) bool { return c.damaged[f.Base] && f.live > 0 })
 }
@@ -281,5 +295,6 @@ func (c *cleaner) free(ctx context.Context, v usage) error {
 	}
 	s.index.awaitViews()
 	delete(c.damaged, v.Base)
+	delete(c.dropped, v.Base)
 	return s.records.Free(v.File, !s.room.isFull()) // a spare would give no room for the next copies
 }

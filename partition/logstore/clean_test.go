@@ -86,36 +86,38 @@ func generationsOf(t *testing.T, s *Store, p kafka.PartitionNumber) (highest int
 
 func TestChooseVictims(t *testing.T) {
 	for _, c := range []struct {
-		name   string
-		live   []int64 // percent of each file
-		share  float64
-		want   []int64
-		isOver bool
+		name     string
+		live     []int64 // percent of each file
+		dropped  int64   // of the file that a drop has marked
+		isFull   bool
+		want     []int64
+		isUrgent bool
 	}{
-		{"nothing is waste", []int64{100, 100}, wasteAlways, nil, false},
+		{"nothing is waste", []int64{100, 100}, -1, false, nil, false},
 		{"empty files go, and nearly empty ones", []int64{100, 2, 100, 100, 100, 0, 100, 100, 100, 100, 100, 100, 100,
-			100, 100, 10}, wasteAlways, []int64{0, 2}, false},
-		{"the emptiest go until the rest is within the bound", []int64{70, 100, 30, 100, 60, 100}, wasteAlways,
+			100, 100, 10}, -1, false, []int64{0, 2}, false},
+		{"the emptiest go until the rest is within the bound", []int64{70, 100, 30, 100, 60, 100}, -1, false,
 			[]int64{30}, true},
-		{"all are alike", []int64{60, 60, 60}, wasteAlways, []int64{60, 60}, true},
-		{"a topic was deleted", []int64{100, 100, 100, 100, 100, 40, 60}, wasteAfterDrop, []int64{40}, false},
-		{"the disk is full", []int64{100, 95, 85}, wasteWhenFull, []int64{85}, false},
+		{"all are alike", []int64{60, 60, 60}, -1, false, []int64{60, 60}, true},
+		{"a topic was deleted", []int64{100, 100, 100, 100, 100, 40, 60}, 40, false, []int64{40}, true},
+		{"the disk is full", []int64{100, 99, 95, 85}, -1, true, []int64{85, 95}, true},
 	} {
 		var files []usage
 		for _, percent := range c.live {
-			files = append(files, usage{File: recordlog.File{Bytes: 100 << 20}, live: percent << 20})
+			files = append(files,
+				usage{File: recordlog.File{Bytes: 100 << 20}, live: percent << 20, isDropped: percent == c.dropped})
 		}
-		victims, isOver := chooseVictims(files, c.share)
+		victims, isUrgent := chooseVictims(files, c.isFull)
 		var got []int64
 		for _, v := range victims {
 			got = append(got, v.live>>20)
 		}
-		if !slices.Equal(got, c.want) || isOver != c.isOver {
-			t.Errorf("%s: %v, %v", c.name, got, isOver)
+		if !slices.Equal(got, c.want) || isUrgent != c.isUrgent {
+			t.Errorf("%s: %v, %v", c.name, got, isUrgent)
 		}
 	}
 	block := usage{File: recordlog.File{Bytes: 4096}, live: 50}
-	if victims, _ := chooseVictims([]usage{block}, wasteAlways); victims != nil {
+	if victims, _ := chooseVictims([]usage{block}, false); victims != nil {
 		t.Error("a file of one block is copied again and again")
 	}
 }
@@ -367,4 +369,52 @@ func TestFileIsGoneBeforeItIsFreed(t *testing.T) {
 	letGo(t, s, 1, 9)
 	clean(t, s)
 	expectBatches(t, s, 1, 10, 10)
+}
+
+// A drop gives its space back though all waste stays within its bound. Other waste of that share is left alone.
+func TestDropOfASmallShare(t *testing.T) {
+	s := open(t, roomy(vfs.NewMem()))
+	defer s.Close()
+	clean(t, s)
+	for i := consensus.Index(1); i <= 200; i++ {
+		writeBatches(t, s, 1, i, i, 9000)
+		writeBatches(t, s, 2, i, i, 51_000)
+	}
+	drop := func(p kafka.PartitionNumber) (copied int64) {
+		s.Drop(p, nil)
+		if err := s.await(); err != nil {
+			t.Fatal(err)
+		}
+		clean(t, s)
+		return s.Stats().CopiedBytes
+	}
+	letGo(t, s, 1, 100)
+	if copied := drop(3); copied > 0 {
+		t.Errorf("%d bytes are copied for a partition that had none", copied)
+	}
+	if copied := drop(1); copied < 60*51_000 || copied > 100*52_000 {
+		t.Errorf("%d bytes are copied, and the partition had entries beside %d", copied, 100*51_000)
+	}
+	expectBatches(t, s, 2, 1, 200)
+}
+
+// A round that copies for long gives way to the next one, which first frees what has become empty meanwhile.
+func TestLongRoundEnds(t *testing.T) {
+	s := open(t, small(vfs.NewMem()))
+	defer s.Close()
+	for i := consensus.Index(1); i <= 60; i++ {
+		writeBatches(t, s, 1, i, i, 20_000)
+		writeBatches(t, s, 2, i, i, 2000)
+	}
+	letGo(t, s, 1, 60)
+	victims, err := s.cleaner.choose()
+	if err != nil || len(victims) < 2 {
+		t.Fatal(victims, err)
+	}
+	if err := s.freeFiles(t.Context(), victims, time.Time{}); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.Stats().CopiedBytes; got != victims[0].live {
+		t.Errorf("%d bytes are copied, and the first file has %d", got, victims[0].live)
+	}
 }

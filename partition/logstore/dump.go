@@ -19,7 +19,8 @@ import (
 
 // A dump is all rows of the index, as they were at one moment, in a file beside the record log. With it that folder
 // has everything: an index that is lost is made from the dump and the writes after it. So a file of the log is freed
-// only once it lies before the dump's position.
+// only once it lies before the dump's position. The index is synced up to that position before, so an index that is
+// behind its dump has lost rows.
 //
 // The file is in Pebble's format for logs, which has checksums. Its first and last records are the position, and those
 // between are batches.
@@ -77,24 +78,45 @@ func (s *Store) readDump(visit func([]byte) error) error {
 	}
 }
 
-// loadDump puts the dump's rows into an empty database.
-func (s *Store) loadDump(db *pebble.DB) error {
+// readBatches hands out the dump's batches. It fails unless the dump is whole.
+func (s *Store) readBatches(visit func(repr []byte) error) error {
 	positions := 0
 	err := s.readDump(func(repr []byte) error {
 		if len(repr) == positionBytes {
 			positions++
 			return nil
 		}
+		return visit(repr)
+	})
+	if positions < 2 {
+		return fmt.Errorf("%s can't be read to its end: %w", s.dumpFile(), err)
+	}
+	return nil
+}
+
+// loadDump puts the dump's rows into an empty database.
+func (s *Store) loadDump(db *pebble.DB) error {
+	return s.readBatches(func(repr []byte) error {
 		b := db.NewBatch()
 		if err := b.SetRepr(repr); err != nil {
 			return err
 		}
 		return s.commitBatch(db, b, pebble.NoSync)
 	})
-	if positions < 2 {
-		return fmt.Errorf("%s can't be read to its end: %w", s.dumpFile(), err)
+}
+
+// checkDump reads the dump through now and then, and renews one that is damaged. Where no file is freed, nothing else
+// would renew it before the day on which it is needed.
+func (c *cleaner) checkDump() error {
+	if !c.dump.exists() || c.rounds%dumpCheckRounds != 1 {
+		return nil
 	}
-	return nil
+	err := c.store.readBatches(func([]byte) error { return nil })
+	if err != nil {
+		level.Error(c.store.o.Logger).Log("msg", "the dump of the index is damaged, and is written anew", "err", err)
+		_, err = c.renewDump()
+	}
+	return err
 }
 
 // renewDump replaces the dump; false where the disk has no room for another one, or the index is damaged.
@@ -138,6 +160,9 @@ func (s *Store) writeDump(name string) (d dump, err error) {
 	rows := s.index.db.NewSnapshot()
 	defer rows.Close()
 	if d.upto, err = savedPosition(rows); err != nil {
+		return d, err
+	}
+	if err := s.index.sync(); err != nil {
 		return d, err
 	}
 	f, err := s.o.FS.Create(name, vfs.WriteCategoryUnspecified)

@@ -26,6 +26,12 @@ const (
 
 func (s *Store) path(names ...string) string { return filepath.Join(s.o.Dir, filepath.Join(names...)) }
 
+// has tells whether the data folder has a file or folder of a name.
+func (s *Store) has(name string) bool {
+	_, err := s.o.FS.Stat(s.path(name))
+	return err == nil
+}
+
 // lockFile is the file by which one process at a time has the folder.
 func (s *Store) lockFile() string { return s.path("LOCK") }
 
@@ -52,7 +58,7 @@ func (s *Store) takeFolder() error {
 // index: Pebble deletes what has the names of its own. One in which troupe has begun all the same is troupe's.
 func (s *Store) checkNotForeign() error {
 	names, err := s.o.FS.List(s.path(indexDir))
-	if _, noDump := s.o.FS.Stat(s.dumpFile()); noDump == nil || slices.ContainsFunc(names, ofPebble.MatchString) {
+	if s.has(DumpFile) || slices.ContainsFunc(names, ofPebble.MatchString) {
 		return nil
 	}
 	if errors.Is(err, fs.ErrPermission) {
@@ -60,7 +66,7 @@ func (s *Store) checkNotForeign() error {
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if _, err := s.o.FS.Stat(s.path("meta.properties")); err == nil {
+	if s.has("meta.properties") {
 		return errors.New("it is Apache Kafka's (it has a meta.properties), whose files troupe can't read; " +
 			"choose a folder for troupe alone")
 	}

@@ -15,20 +15,25 @@ import (
 
 // recover opens the index, brings it up to the end of the record log, and resumes that log.
 func (s *Store) recover() error {
-	// A crash in reindex may have left them.
-	if err := cmp.Or(s.o.FS.RemoveAll(s.path(newIndexDir)), s.o.FS.RemoveAll(s.path(oldIndexDir))); err != nil {
+	if err := s.finishReindex(); err != nil {
 		return err
 	}
 	s.cleaner.dump = s.findDump()
-	if names, _ := s.o.FS.List(s.path(indexDir)); s.o.Reindex || len(names) == 0 && s.cleaner.dump.exists() {
-		if err := s.reindex(); err != nil {
-			return fmt.Errorf("its index can't be made anew: %w", err)
-		}
-	}
-	if err := s.loadIndex(); isOfNoIndex(err) && s.cleaner.dump.exists() {
-		return fmt.Errorf("%s: %w", s.adviseReindex(), err)
-	} else if err != nil {
+	names, _ := s.o.FS.List(s.path(indexDir))
+	if err := s.loadIndex(s.o.Reindex || len(names) == 0 && s.cleaner.dump.exists()); err != nil {
 		return err
+	}
+	// Pebble takes damage in its own log for a torn tail. A replay from where it then is would miss freed files.
+	if s.index.saved < s.cleaner.dump.upto {
+		level.Error(s.o.Logger).Log("msg", "the index has lost rows that were synced", "dir", s.path(indexDir))
+		older := s.index
+		s.index = nil
+		if err := older.db.Close(); err != nil {
+			return err
+		}
+		if err := s.loadIndex(true); err != nil {
+			return err
+		}
 	}
 	end, err := s.index.replay(s.o.Logger, 0, true) // nothing else knows these writes
 	if errors.Is(err, errUnapplied) && isDamage(err) {
@@ -79,7 +84,18 @@ func (s *Store) adviseReindex() string {
 	return "the index is damaged; `troupe log reindex --data " + s.o.Dir + "` makes it anew while the node is stopped"
 }
 
-func (s *Store) loadIndex() (err error) {
+// loadIndex opens the index and reads its partitions. With anew it first makes it from the record log.
+func (s *Store) loadIndex(anew bool) (err error) {
+	if anew {
+		if err := s.reindex(); err != nil {
+			return fmt.Errorf("its index can't be made anew: %w", err)
+		}
+	}
+	defer func() {
+		if isOfNoIndex(err) && s.cleaner.dump.exists() {
+			err = fmt.Errorf("%s: %w", s.adviseReindex(), err)
+		}
+	}()
 	if s.index, err = s.openIndex(indexDir); err != nil {
 		return err
 	}
@@ -140,12 +156,16 @@ func (s *Store) reindex() error {
 	if err := errors.Join(s.rebuild(x), x.db.Close()); err != nil {
 		return errors.Join(err, s.o.FS.RemoveAll(s.path(newIndexDir)))
 	}
-	// Each step leaves an index that is whole, or none: a start then begins again.
-	if _, err := s.o.FS.Stat(s.path(indexDir)); err == nil {
+	if s.has(indexDir) {
 		if err := s.o.FS.Rename(s.path(indexDir), s.path(oldIndexDir)); err != nil {
 			return err
 		}
 	}
+	return s.adoptNewIndex()
+}
+
+// adoptNewIndex puts the new index in its place, and deletes the one that was set aside.
+func (s *Store) adoptNewIndex() error {
 	if err := s.o.FS.Rename(s.path(newIndexDir), s.path(indexDir)); err != nil {
 		return err
 	}
@@ -153,6 +173,15 @@ func (s *Store) reindex() error {
 		return err
 	}
 	return s.o.FS.RemoveAll(s.path(oldIndexDir))
+}
+
+// finishReindex deals with what a crash in reindex has left. Once the old index is set aside the new one is whole. It
+// can't be made a second time: only the old one knew how far the log had reached.
+func (s *Store) finishReindex() error {
+	if !s.has(indexDir) && s.has(oldIndexDir) && s.has(newIndexDir) {
+		return s.adoptNewIndex()
+	}
+	return cmp.Or(s.o.FS.RemoveAll(s.path(newIndexDir)), s.o.FS.RemoveAll(s.path(oldIndexDir)))
 }
 
 func (s *Store) rebuild(x *index) error {

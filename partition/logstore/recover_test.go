@@ -3,6 +3,7 @@ package logstore
 import (
 	"bytes"
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -240,22 +241,92 @@ func TestRecordFilesAreDeleted(t *testing.T) {
 	}
 }
 
-// Where an operator goes on without the newest file, no partition passes for whole.
-func TestReindexWithoutTheNewestFile(t *testing.T) {
+// withoutNewestFile returns a disk on which partition 4 has six entries, of which the file with the last three is gone.
+func withoutNewestFile(t *testing.T) vfs.FS {
 	fs := vfs.NewMem()
-	o := roomy(fs)
 	for _, last := range []consensus.Index{3, 6} {
-		s := open(t, o)
+		s := open(t, roomy(fs))
 		writeBatches(t, s, 4, last-2, last, 1000)
 		s.Close()
 	}
 	if err := fs.Remove(recordFiles(t, fs)[1]); err != nil {
 		t.Fatal(err)
 	}
+	return fs
+}
+
+// Where an operator goes on without the newest file, no partition passes for whole.
+func TestReindexWithoutTheNewestFile(t *testing.T) {
+	o := roomy(withoutNewestFile(t))
 	for _, accept := range []bool{true, false} { // the second time from the new dump
 		o.Reindex, o.AcceptLoss = true, accept
 		s := open(t, o)
 		expectLog(t, s, 4, 3, true)
+		s.Close()
+	}
+}
+
+// A process that is killed between the two renames of a reindex leaves the new index, which knows of the loss.
+func TestReindexIsKilledBetweenItsRenames(t *testing.T) {
+	fs := withoutNewestFile(t)
+	killed := errors.New("killed")
+	o := roomy(errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpRename && op.Path == "data/"+newIndexDir {
+			return killed
+		}
+		return nil
+	})))
+	o.Reindex, o.AcceptLoss = true, true
+	if _, err := Open(o); !errors.Is(err, killed) {
+		t.Fatal(err)
+	}
+	s := open(t, roomy(fs))
+	defer s.Close()
+	expectLog(t, s, 4, 3, true)
+}
+
+// Pebble takes damage in its own log for a torn tail, and opens as it was earlier. A replay from there would miss the
+// files that were freed since.
+func TestIndexHasLostItsNewestRows(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	s := open(t, small(fs))
+	writeBatches(t, s, 1, 1, 10, 1000)
+	s.Close()
+	s = open(t, small(fs))
+	writeBatches(t, s, 1, 11, 110, 1000)
+	writeBatches(t, s, 2, 1, 30, 20_000)
+	letGo(t, s, 2, 30)
+	writeBatches(t, s, 1, 111, 120, 1000)
+	clean(t, s)
+	s.Close()
+	names, err := fs.List("data/log")
+	if err != nil {
+		t.Fatal(err)
+	}
+	wal := "data/log/" + slices.Max(slices.DeleteFunc(names, func(n string) bool { return filepath.Ext(n) != ".log" }))
+	info, err := fs.Stat(wal)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for at := int64(20); at < info.Size(); at += info.Size() / 20 {
+		damaged := fs.CrashClone(vfs.CrashCloneCfg{})
+		overwrite(t, damaged, wal, at)
+		s := open(t, small(damaged))
+		expectLog(t, s, 1, 120, false)
+		expectBatches(t, s, 1, 1, 120)
+		s.Close()
+	}
+}
+
+// Damage in the dump is found while the index can still give another one.
+func TestDamagedDumpIsRenewed(t *testing.T) {
+	fs, _ := crashed(t, 10)
+	overwrite(t, fs, "data/"+DumpFile, 100)
+	o := small(fs)
+	for _, o.Reindex = range []bool{false, true} {
+		s := open(t, o)
+		clean(t, s)
+		expectBatches(t, s, 1, 1, 10)
 		s.Close()
 	}
 }

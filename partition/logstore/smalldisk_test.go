@@ -305,6 +305,24 @@ func TestCleaningOnAFullDisk(t *testing.T) {
 	expectBatches(t, s, 2, 1, 400)
 }
 
+// A full disk gets back what retention has let go, though that is a small share of each file.
+func TestFullDiskWithLittleWaste(t *testing.T) {
+	s := open(t, sized(newSmallDisk(vfs.NewMem(), 64<<20, 64<<20)))
+	defer s.Close()
+	last := consensus.Index(0)
+	for ; !s.room.isFull(); s.room.look() {
+		last++
+		writeBatches(t, s, 1, last, last, 10_000)
+		writeBatches(t, s, 2, last, last, 90_000)
+	}
+	letGo(t, s, 1, last)
+	clean(t, s)
+	if s.room.look(); s.room.isFull() {
+		t.Errorf("the disk is still full: %+v", s.Stats())
+	}
+	expectBatches(t, s, 2, 1, last)
+}
+
 // A disk that has no room for another dump of the index gets its space back, and the dump once there is room.
 func TestDumpGivesWayOnAFullDisk(t *testing.T) {
 	d := newSmallDisk(vfs.NewMem(), 64<<20, 64<<20)

@@ -39,7 +39,7 @@ type Options struct {
 	OnGroup func(writes, bytes int)
 
 	CacheBytes int64 // of the index; 0: 32 MiB
-	FileBytes  int64 // of a file of the record log, a multiple of 4 KiB; 0: 128 MiB, less on a small disk
+	FileBytes  int64 // of a file of the record log, a multiple of 4 KiB; 0: 96 MiB, less on a small disk
 	// ReserveBytes is how much of the disk is kept free: with less the store is full, see WatchFull. 0: what suits the
 	// disk; negative: nothing.
 	ReserveBytes int64

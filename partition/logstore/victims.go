@@ -13,11 +13,15 @@ type usage struct {
 	live int64
 	// next is where the next file begins, in generation 0. It is 0 in the others, which no start replays.
 	next recordlog.Position
+	// isDropped says that a drop has left much of it waste; see wasteOfDrop.
+	isDropped bool
 }
 
 func (u usage) waste() int64 { return u.Bytes - u.live }
 
-func (u usage) wasteShare() float64 { return float64(u.waste()) / float64(max(1, u.Bytes)) }
+func (u usage) share(bytes int64) float64 { return float64(bytes) / float64(max(1, u.Bytes)) }
+
+func (u usage) wasteShare() float64 { return u.share(u.waste()) }
 
 func sum(files []usage) (live, waste int64) {
 	for _, f := range files {
@@ -30,9 +34,12 @@ func sum(files []usage) (live, waste int64) {
 const (
 	// wasteAlways is for what a few rows of the metadata or of groups keep from being freed.
 	wasteAlways = 31.0 / 32
-	// wasteAfterDrop holds after a start, too: a drop may have come just before it.
+	// wasteOfDrop counts only what the drop has taken: the file's other data may be about to end by itself.
+	wasteOfDrop = 1.0 / 8
+	// wasteAfterDrop counts all waste. It holds after a start, too: a drop may have come just before it.
 	wasteAfterDrop = 1.0 / 2
-	wasteWhenFull  = 1.0 / 8
+	// wasteWhenFull is small: a node whose disk is full has nothing better to do than to copy.
+	wasteWhenFull = 1.0 / 64
 )
 
 const (
@@ -44,18 +51,24 @@ const (
 )
 
 // chooseVictims returns the files that are to be cleaned, in the order in which that pays best: those with a share of
-// waste, and as many more as it takes to bring the waste of all within its bound. isOver tells that it was not.
-func chooseVictims(files []usage, share float64) (victims []usage, isOver bool) {
+// waste, and as many more as it takes to bring the waste of all within its bound. isUrgent tells that it was not, or
+// that somebody waits for space.
+func chooseVictims(files []usage, isFull bool) (victims []usage, isUrgent bool) {
 	live, waste := sum(files)
-	isOver = waste*liveOfWaste > live
+	share := wasteAlways
+	if isFull {
+		share = wasteWhenFull
+	}
+	isUrgent = isFull || waste*liveOfWaste > live
 	files = slices.SortedStableFunc(slices.Values(files),
 		func(a, b usage) int { return cmp.Compare(b.wasteShare(), a.wasteShare()) })
 	for _, f := range files {
 		// Of a waste that is over its bound some file has more than its share.
-		isWanted := f.wasteShare() >= share || waste*liveOfWaste > live && f.waste()*liveOfWaste > f.live
+		isWanted := f.isDropped || f.wasteShare() >= share || waste*liveOfWaste > live && f.waste()*liveOfWaste > f.live
 		if f.live == 0 || f.waste() >= wasteMin && isWanted {
 			victims, waste = append(victims, f), waste-f.waste()
+			isUrgent = isUrgent || f.isDropped
 		}
 	}
-	return victims, isOver
+	return victims, isUrgent
 }
