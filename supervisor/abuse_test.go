@@ -265,6 +265,24 @@ func TestDrainEndsLongPolls(t *testing.T) {
 	}
 }
 
+// Long polls that leave no room on their connection do not keep it once its client is gone.
+func TestLongPollsOfAClientThatIsGone(t *testing.T) {
+	n := troupetest.Start(t)
+	if _, err := kadm.NewClient(client(t, n)).CreateTopic(testContext(t), 1, 1, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	c := connect(t, n)
+	if _, err := c.Write(slices.Concat(longPoll(1, 0), longPoll(2, 0), longPoll(3, 0))); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.(*net.TCPConn).CloseWrite(); err != nil {
+		t.Fatal(err)
+	}
+	if got := answers(t, ended(t, c)); !slices.Equal(got, []int32{1, 2, 3}) {
+		t.Errorf("answered are %v", got)
+	}
+}
+
 // Batches that must not be stored are refused with Kafka's error for each, and the connection goes on.
 func TestBadBatches(t *testing.T) {
 	n := troupetest.Start(t)

@@ -206,14 +206,24 @@ func (c *conn) note(reason string) {
 	}
 }
 
+// hurryAfter is how long a reader waits for room before the fetches that take it are answered with what there is. Until
+// it reads again it does not see that its client is gone, and a fetch may ask to wait for days.
+const hurryAfter = time.Second
+
 // awaitRoom waits until the connection has room for one more request of a length. While the node's memory is short, a
 // small one waits until its connection holds little. It returns false where the connection is over.
 func (c *conn) awaitRoom(length int) bool {
 	alone := length <= smallBytes && c.l.requests.IsShort()
+	mustWait := func() bool {
+		return !c.closing && c.inFlight > 0 &&
+			(c.inFlight >= requestsMax || c.cost >= bytesMax || alone && c.serving+length > smallBytes)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for !c.closing && c.inFlight > 0 &&
-		(c.inFlight >= requestsMax || c.cost >= bytesMax || alone && c.serving+length > smallBytes) {
+	if mustWait() {
+		defer time.AfterFunc(hurryAfter, func() { c.l.o.Env.System.Root().Send(c.pid, &hurry{}) }).Stop()
+	}
+	for mustWait() {
 		c.changed.Wait()
 	}
 	return !c.closing

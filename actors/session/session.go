@@ -43,6 +43,8 @@ type (
 	Closed struct{}
 
 	alarm struct{ at time.Time }
+	// hurry asks a session to answer the fetches that wait for records.
+	hurry struct{}
 	// drain asks a session to end once what it was asked is answered.
 	drain struct{}
 	// graceOver says that a client which had just connected when its node began to end was waited for.
@@ -102,6 +104,8 @@ func (s *session) handle(ctx actor.Context, message any) {
 		s.calls.Expire(s.env.System.Now())
 	case *Closed:
 		ctx.Stop(ctx.Self())
+	case *hurry:
+		s.calls.Hurry()
 	case *drain:
 		s.draining = true
 		s.calls.Hurry()
