@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -23,11 +25,9 @@ type Fetch struct {
 	// AnyReplica lets a replica that does not lead answer, with what it has (KIP-392). Such a fetch does not leave its
 	// node, though links would carry it.
 	AnyReplica bool
+	// MaxBatches bounds the batches from memory, of which there may be hundreds of thousands; 0: only MaxBytes does.
+	MaxBatches int
 }
-
-// FetchBatchesMax is how many batches from memory a fetch gets, or holds while it waits. A tail may have hundreds of
-// thousands, and no credits count them until the answer is made.
-const FetchBatchesMax = 4096
 
 // Fetched answers Fetch.
 type Fetched struct {
@@ -133,7 +133,7 @@ func (p *Partition) read(q *Fetch, f *Fetched) {
 	if q.Offset >= upto {
 		return
 	}
-	if batches, ok := p.tail.read(q.Offset, upto, q.MaxBytes); ok {
+	if batches, ok := p.tail.read(q.Offset, upto, q.MaxBytes, cmp.Or(q.MaxBatches, math.MaxInt)); ok {
 		f.Batches = batches
 		return
 	}

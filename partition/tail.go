@@ -86,14 +86,14 @@ func (t *tail) drop(n int) {
 }
 
 // read returns the batches from the one that holds offset o on that begin before upto, up to maxBytes and
-// FetchBatchesMax, but at least one; ok is false where the tail begins after o.
-func (t *tail) read(o, upto kafka.Offset, maxBytes int) (batches []record.Batch, ok bool) {
+// maxBatches, but at least one; ok is false where the tail begins after o.
+func (t *tail) read(o, upto kafka.Offset, maxBytes, maxBatches int) (batches []record.Batch, ok bool) {
 	if len(t.batches) == 0 || t.batches[0].BaseOffset() > o {
 		return nil, false
 	}
 	from := sort.Search(len(t.batches), func(i int) bool { return t.batches[i].BaseOffset() > o }) - 1
 	size, to := 0, from
-	for to < min(len(t.batches), from+FetchBatchesMax) && t.batches[to].BaseOffset() < upto {
+	for to < len(t.batches) && to-from < maxBatches && t.batches[to].BaseOffset() < upto {
 		if size += len(t.batches[to]); to > from && size > maxBytes {
 			break
 		}

@@ -71,7 +71,7 @@ func TestTailOverflows(t *testing.T) {
 	if !add(true) {
 		t.Error("a batch is dropped that nobody has read, and the store is not told")
 	}
-	if p.tail.read(next-1, next, 1); add(true) {
+	if p.tail.read(next-1, next, 1, 1); add(true) {
 		t.Error("it overflows though a consumer keeps up")
 	}
 	if !add(true) {
@@ -85,18 +85,18 @@ func TestTailOverflows(t *testing.T) {
 	}
 }
 
-// A reader gets no batch that begins where it may not read any more, and FetchBatchesMax at most.
+// A reader gets no batch that begins where it may not read any more, and no more batches than it takes.
 func TestTailEndsWhereAReaderMayRead(t *testing.T) {
 	kept := tail{budget: NewTails(1 << 20)}
-	for i := range FetchBatchesMax + 2 {
+	for i := range 9 {
 		w := record.Builder{}
 		w.Add(record.Record{})
 		b := build(t, &w)
 		b.Stamp(kafka.Offset(i), 1)
 		kept.add(time.Time{}, consensus.Index(i+1), b, true)
 	}
-	for upto, want := range map[kafka.Offset]int{1: 0, 2: 1, 3: 2, FetchBatchesMax + 2: FetchBatchesMax} {
-		if batches, ok := kept.read(1, upto, 1<<20); !ok || len(batches) != want {
+	for upto, want := range map[kafka.Offset]int{1: 0, 2: 1, 3: 2, 9: 5} {
+		if batches, ok := kept.read(1, upto, 1<<20, 5); !ok || len(batches) != want {
 			t.Errorf("%d batches from offset 1 up to %d, want %d", len(batches), upto, want)
 		}
 	}

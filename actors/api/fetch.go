@@ -39,6 +39,13 @@ func fetch(r *Request) {
 	f.ask()
 }
 
+// No credits count the batches from memory that a fetch holds, until its answer is made. So its partitions share
+// batchesMax. Each may have batchesMin, which the request's weight covers.
+const (
+	batchesMax = 4096
+	batchesMin = 16
+)
+
 // fetching is a fetch request that is being served.
 type fetching struct {
 	r        *Request
@@ -46,7 +53,8 @@ type fetching struct {
 	context  fetchContext
 	bytesMax int
 	parts    []*fetchPart
-	unheard  int // partitions that have not answered once
+	unheard  int  // partitions that owe an answer
+	isShared bool // see shareRest
 	picked   bool
 	enough   bool // there is no need to wait for min.bytes
 }
@@ -58,7 +66,8 @@ type fetchPart struct {
 	leader  messages.Leader
 	err     error
 	unknown bool // there is no such partition
-	heard   bool
+	heard   bool // it has answered once
+	owes    bool // an answer that comes at once
 	waits   bool // for a second answer
 	// anyReplica: its replica here serves it, though another leads. preferred: the node that the client is sent to
 	// instead of being served, kafka.NoBroker for none.
@@ -97,18 +106,25 @@ func (f *fetching) ask() {
 	}
 	for _, p := range f.parts {
 		if p.err == nil {
-			f.unheard++
-			f.query(p, p.offset, wait)
+			f.unheard, p.owes = f.unheard+1, true
+			f.query(p, f.share(), wait)
 		}
 	}
 	f.maybePick()
 }
 
-// query asks one partition from an offset on.
-func (f *fetching) query(p *fetchPart, from kafka.Offset, wait bool) {
+// share is how many batches from memory each partition is asked for.
+func (f *fetching) share() int { return max(batchesMin, batchesMax/len(f.parts)) }
+
+// query asks one partition for so many batches more.
+func (f *fetching) query(p *fetchPart, batches int, wait bool) {
+	from := p.offset
+	if p.answer != nil {
+		from = p.answer.Batches[len(p.answer.Batches)-1].NextOffset()
+	}
 	p.waits = wait
 	p.reply = f.r.subscribe(p.leader.Replica, envelope(partition.Fetch{
-		Offset: from, MaxBytes: min(int(p.bytesMax), max(f.bytesMax, 1)),
+		Offset: from, MaxBytes: min(int(p.bytesMax), max(f.bytesMax, 1)), MaxBatches: batches,
 		LeaderEpoch: p.currentEpoch, LastFetchedEpoch: p.lastEpoch,
 		Isolation: kafka.IsolationLevel(f.q.IsolationLevel), Wait: wait, AnyReplica: p.anyReplica,
 	}), func(value any, err error) {
@@ -119,11 +135,10 @@ func (f *fetching) query(p *fetchPart, from kafka.Offset, wait bool) {
 
 // heard takes a partition's answer.
 func (f *fetching) heard(p *fetchPart, answer *partition.Fetched, err error) {
-	if !p.heard {
-		p.heard = true
+	if p.owes {
 		f.unheard--
 	}
-	p.err = err
+	p.heard, p.owes, p.err = true, false, err
 	if err != nil || !p.waits || !answer.Empty() {
 		f.r.drop(p.reply)
 		p.waits = false
@@ -169,15 +184,13 @@ func (f *fetching) maybePick() {
 		}
 	}
 	switch {
-	case f.enough, bytes >= int(f.q.MinBytes), batches >= partition.FetchBatchesMax, f.q.MaxWaitMillis <= 0, known == 0:
+	case bytes < f.bytesMax && f.shareRest(batchesMax-batches):
+	case f.enough, bytes >= int(f.q.MinBytes), batches >= batchesMax, f.q.MaxWaitMillis <= 0, known == 0:
 		f.pick()
 	case waiting < known:
 		for _, p := range f.parts {
-			if p.unknown {
-				continue
-			}
-			if n := len(p.answer.Batches); !p.waits && n > 0 && p.answer.Bytes() < int(p.bytesMax) {
-				f.query(p, p.answer.Batches[n-1].NextOffset(), true)
+			if p.takesMore() {
+				f.query(p, f.share(), true)
 				waiting++
 			}
 		}
@@ -185,6 +198,33 @@ func (f *fetching) maybePick() {
 			f.pick() // every partition has as much as it may give
 		}
 	}
+}
+
+// takesMore tells whether the partition has given some batches, is not being asked, and may give more.
+func (p *fetchPart) takesMore() bool {
+	return !p.unknown && !p.waits && len(p.answer.Batches) > 0 && p.answer.Bytes() < int(p.bytesMax)
+}
+
+// shareRest asks the partitions that have used up their share for the batches that the others have left, and tells
+// whether it has. So one busy partition among many idle ones gets as much as alone. It does that once.
+func (f *fetching) shareRest(batches int) bool {
+	if f.isShared {
+		return false
+	}
+	var busy []*fetchPart
+	for _, p := range f.parts {
+		if p.takesMore() && len(p.answer.Batches) >= f.share() {
+			busy = append(busy, p)
+		}
+	}
+	if f.isShared = len(busy) > 0 && batches >= len(busy)*f.share(); !f.isShared {
+		return false
+	}
+	for _, p := range busy {
+		f.unheard, p.owes = f.unheard+1, true
+		f.query(p, batches/len(busy), false)
+	}
+	return true
 }
 
 // expired answers with what there is by now. A partition that has said nothing at all is in trouble, or its node is; it
@@ -213,7 +253,7 @@ func (f *fetching) pick() {
 		f.r.drop(p.reply)
 	}
 	f.r.setDeadline(f.r.env.System.Now().Add(patience), f.expired)
-	left, batches, first := f.bytesMax, 0, true
+	left, first := f.bytesMax, true
 	for _, p := range f.parts {
 		if p.err != nil || p.answer == nil || left <= 0 && !first {
 			continue
@@ -225,11 +265,11 @@ func (f *fetching) pick() {
 			continue
 		}
 		for _, b := range p.answer.Batches {
-			if len(b) > limit && !first || batches == partition.FetchBatchesMax {
+			if len(b) > limit && !first {
 				break
 			}
 			p.batches = append(p.batches, b)
-			left, limit, batches, first = left-len(b), limit-len(b), batches+1, false
+			left, limit, first = left-len(b), limit-len(b), false
 		}
 	}
 	f.r.whenAnswered(f.finish)

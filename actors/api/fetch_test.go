@@ -235,18 +235,51 @@ func TestFetchOfWhatIsColdElsewhere(t *testing.T) {
 	}
 }
 
-// A fetch neither holds any number of small batches while it waits for min.bytes, nor copies them into its answer.
+// The partitions of a fetch share a number of batches. Those that use up their share get what the others leave. With
+// all of them the fetch waits no longer for min.bytes.
 func TestFetchOfManySmallBatches(t *testing.T) {
+	small := batch(t, 0, 1, 1)
+	for name, isBothBusy := range map[string]bool{"one is busy": false, "both are": true} {
+		b := newBench(t, nil)
+		q := fetchRequest(11, 0, 1)
+		q.MinBytes = 1 << 20
+		r := b.send(q)
+		giveAll := func(to asked[*partition.Fetch]) {
+			b.reply(to.Reply, fetched(slices.Repeat([]record.Batch{small}, to.Body.MaxBatches)...), nil)
+		}
+		one, two := question[*partition.Fetch](b), question[*partition.Fetch](b)
+		want := []int{batchesMax / 2, batchesMax / 2}
+		if giveAll(one); isBothBusy {
+			giveAll(two)
+		} else {
+			want = []int{batchesMax, 0}
+			b.reply(two.Reply, fetched(), nil)
+			again := question[*partition.Fetch](b)
+			if giveAll(again); again.Body.Offset != small.NextOffset() {
+				t.Errorf("%s: it is asked again from offset %d", name, again.Body.Offset)
+			}
+		}
+		a := response[*kmsg.FetchResponse](b, r)
+		if a == nil || r.FoundNothing {
+			t.Fatalf("%s: it is answered: %v; it has found nothing: %v", name, a != nil, r.FoundNothing)
+		}
+		for i, p := range a.Topics[0].Partitions {
+			if got := len(p.RecordBatches) / len(small); got != want[i] {
+				t.Errorf("%s: partition %d has %d batches, want %d", name, i, got, want[i])
+			}
+		}
+	}
+}
+
+// A connection goes by what a fetch may take before it is served, and by whether it has found nothing.
+func TestFetchTellsItsConnection(t *testing.T) {
 	b := newBench(t, nil)
 	q := fetchRequest(11, 0)
-	q.MinBytes, q.MaxBytes, q.Topics[0].Partitions[0].PartitionMaxBytes = 1<<20, 1<<20, 1<<20
-	r, small := b.send(q), batch(t, 0, 1, 1)
-	tooMany := slices.Repeat([]record.Batch{small}, partition.FetchBatchesMax+1)
-	b.reply(question[*partition.Fetch](b).Reply, fetched(tooMany...), nil)
-	a := response[*kmsg.FetchResponse](b, r)
-	want := partition.FetchBatchesMax * len(small)
-	if a == nil || len(a.Topics[0].Partitions[0].RecordBatches) != want || r.FoundNothing {
-		t.Errorf("it is answered: %v; it has found nothing: %v", a != nil, r.FoundNothing)
+	q.MaxWaitMillis, q.MaxBytes = 0, 1
+	r := b.send(q)
+	b.reply(question[*partition.Fetch](b).Reply, fetched(), nil)
+	if r.Cost() < r.env.FetchBytesMax || !r.FoundNothing {
+		t.Errorf("it costs %d; it has found nothing: %v", r.Cost(), r.FoundNothing)
 	}
 }
 

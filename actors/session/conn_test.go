@@ -119,7 +119,10 @@ func TestWaitingRequests(t *testing.T) {
 	if second.Parked(request(freeWeight / 2)) {
 		t.Error("any number of small ones of a connection wait")
 	}
-	first.Answered(large, nil)
+	large.FoundNothing = true
+	if first.Answered(large, nil); first.muted.Load() {
+		t.Error("a connection is muted whose fetch has waited")
+	}
 	l.ended(second)
 	if !first.Parked(request(3 << 20)) {
 		t.Error("nothing waits any more, and a large one does not")

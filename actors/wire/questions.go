@@ -33,6 +33,9 @@ var questions = []row{
 		c.flag(&q.Wait)
 		c.replyTo(to)
 		c.flag(&q.AnyReplica)
+		if c.isMore() {
+			integer(c, &q.MaxBatches)
+		}
 	}),
 	asks(13, func(c *coder, q *partition.ListOffsets, to *messages.ReplyTo) {
 		integer(c, &q.Timestamp)

@@ -13,7 +13,7 @@ import (
 )
 
 // What partitions are asked and answer stands on the wire byte for byte as in earlier versions, so that nodes of both
-// serve clients together. The bytes here never change.
+// serve clients together. The bytes here change only by a new field at the end of a block.
 func TestPartitionsAreAskedAsBefore(t *testing.T) {
 	w := record.Builder{Producer: &record.Producer{ID: 7, Sequence: 3}}
 	w.Add(record.Record{Timestamp: 1, Value: []byte("v")})
@@ -36,9 +36,9 @@ func TestPartitionsAreAskedAsBefore(t *testing.T) {
 				"000000010000000000000007000000000003000000010e00000001027600",
 			messages.Ask(partition.Produce{Batch: b, Acks: kafka.AcksNone}, messages.ReplyTo{}),
 		},
-		{11, "0000001012808080010e0c020101013201730501", messages.Ask(partition.Fetch{
+		{11, "0000001112808080010e0c02010101320173050120", messages.Ask(partition.Fetch{
 			Offset: 9, MaxBytes: 1 << 20, LeaderEpoch: 7, LastFetchedEpoch: 6, Isolation: kafka.ReadCommitted,
-			Wait: true, AnyReplica: true,
+			Wait: true, AnyReplica: true, MaxBatches: 16,
 		}, asker)},
 		{12, "00000006010132017305", &messages.FetchEnd{Reply: asker}},
 		{13, "00000009050e02010132017305", messages.Ask(partition.ListOffsets{
@@ -90,5 +90,17 @@ func TestPartitionsAreAskedAsBefore(t *testing.T) {
 		if got := travel(t, c.message); !same(got, c.message) {
 			t.Errorf("%+v became %+v", c.message, got)
 		}
+	}
+}
+
+// A version that knows no MaxBatches asks without a bound on them.
+func TestFetchOfAnEarlierVersion(t *testing.T) {
+	b, _ := hex.DecodeString("0000001012808080010e0c020101013201730501")
+	want := messages.Ask(partition.Fetch{
+		Offset: 9, MaxBytes: 1 << 20, LeaderEpoch: 7, LastFetchedEpoch: 6, Isolation: kafka.ReadCommitted,
+		Wait: true, AnyReplica: true,
+	}, asker)
+	if got, err := (Codec{}).Decode(11, b); err != nil || !same(got, want) {
+		t.Errorf("%+v, %v", got, err)
 	}
 }
