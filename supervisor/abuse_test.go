@@ -464,3 +464,23 @@ func TestConnectionLimits(t *testing.T) {
 		t.Error("the port is not resolved")
 	}
 }
+
+// Joins that leave no room on their connection can't be hurried. They keep it for connections.max.idle.ms at most.
+func TestJoinsOfAClientThatIsGone(t *testing.T) {
+	n := troupetest.Start(t, "connections.max.idle.ms=1000", "group.initial.rebalance.delay.ms=600000")
+	find := kmsg.NewPtrFindCoordinatorRequest()
+	find.CoordinatorKey = "g"
+	if a, err := find.RequestWith(testContext(t), client(t, n)); err != nil || a.ErrorCode != 0 {
+		t.Fatal(a, err)
+	}
+	q := kmsg.NewPtrJoinGroupRequest()
+	q.Version, q.Group, q.ProtocolType, q.SessionTimeoutMillis, q.RebalanceTimeoutMillis = 2, "g", "c", 600_000, 600_000
+	q.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
+	c := connect(t, n)
+	if _, err := c.Write(slices.Repeat(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1), 3)); err != nil {
+		t.Fatal(err)
+	}
+	if got := answers(t, ended(t, c)); len(got) > 0 {
+		t.Errorf("%d joins have not waited", len(got))
+	}
+}

@@ -8,7 +8,8 @@
 // requests of a connection are in flight; their answers leave in the order in which they came.
 //
 // Memory is bounded where it comes in. A reader stops reading when its connection has too many requests or bytes in
-// flight. What the connections take together are credits (actors.Credits) of these kinds, by stage:
+// flight; after a second of that the fetches among them wait no longer. What the connections take together are credits
+// (actors.Credits) of these kinds, by stage:
 //
 //	reading    the buffer of a request of which 64 KiB have come; it grows as bytes arrive, so a client that
 //	           announces much and sends little takes little
