@@ -20,7 +20,8 @@ import (
 // are for replicas. v16 the current leader in the answer (KIP-951). v18 high watermark of replicas (KIP-1166).
 //
 // A fetch has two phases. First all partitions are asked what may be read; they answer with batches from memory, or
-// with the stretch of the log that has to be read from the store. Where that is less than min.bytes, they are waited
+// with the stretch of the log that has to be read from the store. Busy ones are asked again for the batches that
+// idle ones have left (shareRest). Where all that is less than min.bytes, they are waited
 // for. Then, in the order of the partitions and within the limits, what goes into the answer is picked, and only that
 // is read from the store.
 func fetch(r *Request) {
@@ -53,7 +54,7 @@ type fetching struct {
 	context  fetchContext
 	bytesMax int
 	parts    []*fetchPart
-	unheard  int  // partitions that owe an answer
+	owing    int  // partitions that owe an answer
 	isShared bool // see shareRest
 	picked   bool
 	enough   bool // there is no need to wait for min.bytes
@@ -106,8 +107,7 @@ func (f *fetching) ask() {
 	}
 	for _, p := range f.parts {
 		if p.err == nil {
-			f.unheard, p.owes = f.unheard+1, true
-			f.query(p, f.share(), wait)
+			f.demand(p, f.share(), wait)
 		}
 	}
 	f.maybePick()
@@ -116,16 +116,22 @@ func (f *fetching) ask() {
 // share is how many batches from memory each partition is asked for.
 func (f *fetching) share() int { return max(batchesMin, batchesMax/len(f.parts)) }
 
+// demand is query where nothing is picked before the partition has answered.
+func (f *fetching) demand(p *fetchPart, batches int, wait bool) {
+	f.owing, p.owes = f.owing+1, true
+	f.query(p, batches, wait)
+}
+
 // query asks one partition for so many batches more.
 func (f *fetching) query(p *fetchPart, batches int, wait bool) {
-	from := p.offset
-	if p.answer != nil {
-		from = p.answer.Batches[len(p.answer.Batches)-1].NextOffset()
+	from, lastEpoch := p.offset, p.lastEpoch
+	if p.answer != nil { // the first answer has shown that the client's log does not diverge
+		from, lastEpoch = p.answer.Batches[len(p.answer.Batches)-1].NextOffset(), kafka.NoEpoch
 	}
 	p.waits = wait
 	p.reply = f.r.subscribe(p.leader.Replica, envelope(partition.Fetch{
 		Offset: from, MaxBytes: min(int(p.bytesMax), max(f.bytesMax, 1)), MaxBatches: batches,
-		LeaderEpoch: p.currentEpoch, LastFetchedEpoch: p.lastEpoch,
+		LeaderEpoch: p.currentEpoch, LastFetchedEpoch: lastEpoch,
 		Isolation: kafka.IsolationLevel(f.q.IsolationLevel), Wait: wait, AnyReplica: p.anyReplica,
 	}), func(value any, err error) {
 		answer, _ := value.(*partition.Fetched)
@@ -136,7 +142,7 @@ func (f *fetching) query(p *fetchPart, batches int, wait bool) {
 // heard takes a partition's answer.
 func (f *fetching) heard(p *fetchPart, answer *partition.Fetched, err error) {
 	if p.owes {
-		f.unheard--
+		f.owing--
 	}
 	p.heard, p.owes, p.err = true, false, err
 	if err != nil || !p.waits || !answer.Empty() {
@@ -164,7 +170,7 @@ func (f *fetching) heard(p *fetchPart, answer *partition.Fetched, err error) {
 // told at once. An unknown partition does not end the wait for the others, as in Kafka: a client that asks for it again
 // and again would never wait.
 func (f *fetching) maybePick() {
-	if f.picked || f.unheard > 0 {
+	if f.picked || f.owing > 0 {
 		return
 	}
 	bytes, batches, waiting, known := 0, 0, 0, 0
@@ -173,11 +179,11 @@ func (f *fetching) maybePick() {
 			continue
 		}
 		known++
-		if p.err != nil || p.answer.DivergingEpoch != kafka.NoEpoch || p.answer.Cold != nil ||
-			p.preferred != kafka.NoBroker {
+		if p.err != nil || p.answer.DivergingEpoch != kafka.NoEpoch || p.preferred != kafka.NoBroker {
 			f.pick()
 			return
 		}
+		f.enough = f.enough || p.answer.Cold != nil
 		bytes, batches = bytes+p.answer.Bytes(), batches+len(p.answer.Batches)
 		if p.waits {
 			waiting++
@@ -206,7 +212,8 @@ func (p *fetchPart) takesMore() bool {
 }
 
 // shareRest asks the partitions that have used up their share for the batches that the others have left, and tells
-// whether it has. So one busy partition among many idle ones gets as much as alone. It does that once.
+// whether it has. So one busy partition among many idle ones gets as much as alone. It does that once, and only
+// where that at least doubles their share.
 func (f *fetching) shareRest(batches int) bool {
 	if f.isShared {
 		return false
@@ -221,8 +228,7 @@ func (f *fetching) shareRest(batches int) bool {
 		return false
 	}
 	for _, p := range busy {
-		f.unheard, p.owes = f.unheard+1, true
-		f.query(p, batches/len(busy), false)
+		f.demand(p, batches/len(busy), false)
 	}
 	return true
 }

@@ -241,8 +241,8 @@ func TestFetchOfManySmallBatches(t *testing.T) {
 	small := batch(t, 0, 1, 1)
 	for name, isBothBusy := range map[string]bool{"one is busy": false, "both are": true} {
 		b := newBench(t, nil)
-		q := fetchRequest(11, 0, 1)
-		q.MinBytes = 1 << 20
+		q := fetchRequest(12, 0, 1)
+		q.MinBytes, q.Topics[0].Partitions[0].LastFetchedEpoch = 1<<20, 3
 		r := b.send(q)
 		giveAll := func(to asked[*partition.Fetch]) {
 			b.reply(to.Reply, fetched(slices.Repeat([]record.Batch{small}, to.Body.MaxBatches)...), nil)
@@ -255,8 +255,9 @@ func TestFetchOfManySmallBatches(t *testing.T) {
 			want = []int{batchesMax, 0}
 			b.reply(two.Reply, fetched(), nil)
 			again := question[*partition.Fetch](b)
-			if giveAll(again); again.Body.Offset != small.NextOffset() {
-				t.Errorf("%s: it is asked again from offset %d", name, again.Body.Offset)
+			// The client's epoch is not that of the batch before this offset.
+			if giveAll(again); again.Body.Offset != small.NextOffset() || again.Body.LastFetchedEpoch != kafka.NoEpoch {
+				t.Errorf("%s: it is asked again with %+v", name, again.Body)
 			}
 		}
 		a := response[*kmsg.FetchResponse](b, r)
