@@ -58,8 +58,8 @@ type Log interface {
 type Reader interface {
 	// Read appends to dst whole record batches of p in offset order: from the one that holds offset from (or
 	// the first one after it) up to, not including, the first that starts at or above to, until the next one
-	// would exceed maxBytes. With atLeastOne the first batch is returned even where it exceeds maxBytes (KIP-74).
-	Read(p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, atLeastOne bool, dst []byte) ([]byte, error)
+	// would exceed maxBytes. The first batch is returned even where it exceeds maxBytes (KIP-74).
+	Read(p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, dst []byte) ([]byte, error)
 
 	// SeekTimestamp returns where to begin reading in search of the first record of [from, to) whose timestamp is ts or
 	// later, in milliseconds since 1970. The answer lies in [from, to], and no such record lies in [from, answer). It

@@ -70,7 +70,7 @@ func read(
 		return nil, fmt.Errorf("read the snapshot's rows: %w", err)
 	}
 	for from := next; from < to; {
-		b, err := store.Read(number, from, to, readBytes, true, nil)
+		b, err := store.Read(number, from, to, readBytes, nil)
 		if err != nil {
 			return nil, fmt.Errorf("read rows from offset %d: %w", from, err)
 		}

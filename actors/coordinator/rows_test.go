@@ -170,12 +170,12 @@ func (s *lateDeletion) Append(w *partition.Write) {
 }
 
 func (s *lateDeletion) Read(
-	p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, atLeastOne bool, dst []byte,
+	p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, dst []byte,
 ) ([]byte, error) {
 	if from < s.first.NextOffset() {
 		return append(dst, s.first...), nil
 	}
-	return s.Memory.Read(p, from, to, maxBytes, atLeastOne, dst)
+	return s.Memory.Read(p, from, to, maxBytes, dst)
 }
 
 // The log before a snapshot is deleted some time after that is durable. Rows that are read just then are no older ones.

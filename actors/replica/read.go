@@ -31,8 +31,7 @@ type Reader struct {
 
 // Read reads a stretch of the log with which a replica of this node has answered a fetch. What lies below the high
 // watermark can't change meanwhile, but it can be gone: deleted by retention, or with the replica. Then the replica
-// says what the reader is to know, as if it had been asked only now; where it has left the node that is that it does
-// not lead.
+// is asked again, and answers in the reader's place. One that has left the node answers that it does not lead.
 func (r *Reader) Read(replica *actor.PID, m *messages.ReadCold) {
 	r.work(m.Partition, m.Reply, func() (any, error) {
 		if r.Answers != nil {
@@ -40,7 +39,7 @@ func (r *Reader) Read(replica *actor.PID, m *messages.ReadCold) {
 			r.Answers.Await(m.MaxBytes, nil)
 			defer r.Answers.Give(m.MaxBytes) // the session takes what the answer really has
 		}
-		b, err := r.Store.Read(m.Partition, m.From, m.To, m.MaxBytes, true, actors.TakeBuffer(m.MaxBytes))
+		b, err := r.Store.Read(m.Partition, m.From, m.To, m.MaxBytes, actors.TakeBuffer(m.MaxBytes))
 		if err != nil {
 			return nil, err
 		}
@@ -170,7 +169,7 @@ func stretch(store partition.Reader, p kafka.PartitionNumber, from, to kafka.Off
 		var buffer []byte
 		var err error
 		for from < to {
-			if buffer, err = store.Read(p, from, to, searchBytes, true, buffer[:0]); err != nil {
+			if buffer, err = store.Read(p, from, to, searchBytes, buffer[:0]); err != nil {
 				yield(nil, err)
 				return
 			}

@@ -23,7 +23,7 @@ func (s *shelf) SeekTimestamp(_ kafka.PartitionNumber, from, _ kafka.Offset, _ i
 	return from, nil
 }
 
-func (s *shelf) Read(_ kafka.PartitionNumber, from, to kafka.Offset, _ int, _ bool, dst []byte) ([]byte, error) {
+func (s *shelf) Read(_ kafka.PartitionNumber, from, to kafka.Offset, _ int, dst []byte) ([]byte, error) {
 	for _, b := range s.batches {
 		if b.NextOffset() > from && b.BaseOffset() < to {
 			return append(dst, b...), nil // one at a time

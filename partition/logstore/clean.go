@@ -19,14 +19,14 @@ const (
 	// generations is how many there are of files. What survives in the last one stays in it.
 	generations = 8
 	// filesAtOnce is how many files a round sorts, or fills with entries of an earlier format: about 100 MB/s.
-	filesAtOnce = 8
+	filesAtOnce = 10
 	// dumpsFreed is how many times its size a new dump has to let go, unless space is wanted: then once is enough.
 	dumpsFreed = 50
 	// damagedRounds is after how many rounds damaged files are tried again, so that replicas hear of the damage again.
 	damagedRounds = 60
 	// dumpCheckRounds is after how many rounds the dump is read through again: a day's.
 	dumpCheckRounds = 8640
-	// roundMax is after how long a round begins with no further file. The next one sees what has become empty since.
+	// roundMax is how long a round goes on copying. The next one sees what has become empty since.
 	roundMax = 10 * time.Second
 	// quietBytes is two blocks. A log that grows by less in a round is quiet, and its index is saved (survey).
 	quietBytes = 8 << 10
@@ -38,8 +38,9 @@ const (
 // The log is in the order of time. So where all topics are kept equally long, retention empties whole files. Where
 // they are not, the survivors of a file are copied to the next generation, apart from younger data. They are copied
 // again only when some among them end in their turn: a byte is copied once for each retention that is shorter than
-// its own, and once more where a file is cleaned while only some of such data in it has ended. What counts is how long
-// data lives: one retention.bytes is several retentions for partitions that are written at different rates.
+// its own, and once more each time that a file is cleaned while only some of such data in it has ended. What counts is
+// how long data lives: one retention.bytes is several retentions for partitions that are written at different rates. A
+// full disk is an exception: there nearly every file with waste is copied.
 type cleaner struct {
 	store     *Store
 	fetched   fetchCounts
@@ -59,13 +60,13 @@ type cleaner struct {
 	dump           dump
 	isIndexDamaged bool                        // so that no dump can be made of it
 	damaged        map[recordlog.Position]bool // files that can't be emptied
-	dropped        map[recordlog.Position]bool // files that are to be cleaned because of a drop
+	dueAfterDrop   map[recordlog.Position]bool // files that are to be cleaned because of a drop
 	hasOld         bool                        // there may be rows of an earlier format
 }
 
 func (c *cleaner) init(s *Store) {
 	c.store, c.copiers, c.hasOld = s, map[int]*recordlog.Writer{}, true
-	c.damaged, c.dropped = map[recordlog.Position]bool{}, map[recordlog.Position]bool{}
+	c.damaged, c.dueAfterDrop = map[recordlog.Position]bool{}, map[recordlog.Position]bool{}
 }
 
 // run cleans on a timer, and at each look at a full disk, until the store is closed.
@@ -99,7 +100,7 @@ func (s *Store) Clean(ctx context.Context) error {
 		if c.rounds++; c.rounds%damagedRounds == 0 {
 			clear(c.damaged)
 		}
-		errSeal := errors.Join(s.seal(), c.settle(c.dumpBehindDamage()), c.settle(c.checkDump()))
+		errSeal := errors.Join(s.seal(), c.settle(c.dumpPastDamage()), c.settle(c.checkDump()))
 		victims, err = c.choose()
 		return errors.Join(errSeal, c.settle(err))
 	})
@@ -110,8 +111,8 @@ func (s *Store) Clean(ctx context.Context) error {
 	}))
 }
 
-// freeFiles frees one file after the other, so that Mend need not wait for the whole round. It ends with the
-// file that it has copied from when a time has come.
+// freeFiles frees one file after the other, so that Mend need not wait for the whole round. After until it stops with
+// the next file that had to be copied.
 func (s *Store) freeFiles(ctx context.Context, victims []usage, until time.Time) error {
 	for _, v := range victims {
 		err := s.withCleaner(func(c *cleaner) error { return c.settle(c.passOver(v.File, c.free(ctx, v))) })
@@ -211,9 +212,15 @@ func (c *cleaner) survey() error {
 	if !wasDropped || err != nil {
 		return err
 	}
+	after := s.index.liveBytes()
+	for base, bytes := range before { // the newest file too, whose turn comes later
+		if f, _ := s.records.FileOf(base); shareOf(f, bytes-after[base]) >= droppedShareMin {
+			c.dueAfterDrop[base] = true
+		}
+	}
 	for _, f := range c.files() {
-		if f.wasteShare() >= wasteAfterDrop || f.share(before[f.Base]-f.live) >= wasteOfDrop {
-			c.dropped[f.Base] = true
+		if f.wasteShare() >= wasteAfterDropOrStart {
+			c.dueAfterDrop[f.Base] = true
 		}
 	}
 	return nil
@@ -233,7 +240,7 @@ func (c *cleaner) files() (files []usage) {
 		}
 	}
 	for i, f := range files {
-		files[i].live, files[i].isDropped = live[f.Base], c.dropped[f.Base]
+		files[i].live, files[i].isDueAfterDrop = live[f.Base], c.dueAfterDrop[f.Base]
 	}
 	return slices.DeleteFunc(files, func(f usage) bool { return c.damaged[f.Base] && f.live > 0 })
 }
@@ -290,11 +297,11 @@ func (c *cleaner) free(ctx context.Context, v usage) error {
 	if isEmpty, err := s.index.forget(v.File); !isEmpty {
 		return err
 	}
-	if err := s.index.sync(); err != nil { // the position of a restart lies behind the file, after a crash too
+	if err := s.index.sync(); err != nil { // the position of a restart lies after the file, after a crash too
 		return err
 	}
 	s.index.awaitViews()
 	delete(c.damaged, v.Base)
-	delete(c.dropped, v.Base)
+	delete(c.dueAfterDrop, v.Base)
 	return s.records.Free(v.File, !s.room.isFull()) // a spare would give no room for the next copies
 }

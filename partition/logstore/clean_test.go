@@ -23,7 +23,7 @@ import (
 // expectBatches reads what writeBatches has written.
 func expectBatches(t *testing.T, s *Store, p kafka.PartitionNumber, lo, hi consensus.Index) {
 	t.Helper()
-	got, err := s.Read(p, kafka.Offset(lo-1), kafka.Offset(hi), 1<<30, true, nil)
+	got, err := s.Read(p, kafka.Offset(lo-1), kafka.Offset(hi), 1<<30, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,8 +104,9 @@ func TestChooseVictims(t *testing.T) {
 	} {
 		var files []usage
 		for _, percent := range c.live {
-			files = append(files,
-				usage{File: recordlog.File{Bytes: 100 << 20}, live: percent << 20, isDropped: percent == c.dropped})
+			files = append(files, usage{
+				File: recordlog.File{Bytes: 100 << 20}, live: percent << 20, isDueAfterDrop: percent == c.dropped,
+			})
 		}
 		victims, isUrgent := chooseVictims(files, c.isFull)
 		var got []int64
@@ -352,7 +353,7 @@ func TestReadOfSmallBatches(t *testing.T) {
 	if err := s.await(); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := s.Read(1, 0, 3000, 1<<20, true, nil); err != nil || cap(got) > len(got)+300<<10 {
+	if got, err := s.Read(1, 0, 3000, 1<<20, nil); err != nil || cap(got) > len(got)+300<<10 {
 		t.Errorf("%d bytes were read into %d: %v", len(got), cap(got), err)
 	}
 }

@@ -20,7 +20,7 @@ import (
 // A dump is all rows of the index, as they were at one moment, in a file beside the record log. With it that folder
 // has everything: an index that is lost is made from the dump and the writes after it. So a file of the log is freed
 // only once it lies before the dump's position. The index is synced up to that position before, so an index that is
-// behind its dump has lost rows.
+// older than its dump has lost rows.
 //
 // The file is in Pebble's format for logs, which has checksums. Its first and last records are the position, and those
 // between are batches.
@@ -112,11 +112,14 @@ func (c *cleaner) checkDump() error {
 		return nil
 	}
 	err := c.store.readBatches(func([]byte) error { return nil })
-	if err != nil {
-		level.Error(c.store.o.Logger).Log("msg", "the dump of the index is damaged, and is written anew", "err", err)
-		_, err = c.renewDump()
+	if err == nil {
+		return nil
 	}
-	return err
+	level.Error(c.store.o.Logger).Log("msg", "the dump of the index is damaged", "err", err)
+	if ok, err := c.renewDump(); ok || err != nil || c.isIndexDamaged {
+		return err
+	}
+	return c.removeDump() // no file is kept for it, and the next one is written once there is room
 }
 
 // renewDump replaces the dump; false where the disk has no room for another one, or the index is damaged.

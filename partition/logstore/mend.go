@@ -24,9 +24,9 @@ func (s *Store) noteDamage(d *partition.Damage, at recordlog.Position) {
 	}
 }
 
-// dumpBehindDamage renews the dump where a replay from it would meet damage that is known. The index knows the writes
+// dumpPastDamage renews the dump where a replay from it would meet damage that is known. The index knows the writes
 // there, which such a replay would lose.
-func (c *cleaner) dumpBehindDamage() error {
+func (c *cleaner) dumpPastDamage() error {
 	if at := recordlog.Position(c.damagedAt.Load()); at == 0 || at < c.dump.upto || !c.dump.exists() {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (s *Store) Mend(p kafka.PartitionNumber, copies []consensus.Entry) error {
 		}
 		clear(c.damaged)
 		s.counters.mends.Add(1)
-		return c.settle(c.dumpBehindDamage()) // nobody reads that frame again
+		return c.settle(c.dumpPastDamage()) // nobody reads that frame again
 	})
 }
 

@@ -162,7 +162,7 @@ func (l *modelLog) compareRecords(s *Store, p kafka.PartitionNumber, r *rand.Ran
 			}
 		}
 	}
-	if got, err := s.Read(p, from, to, maxBytes, true, nil); err != nil || !bytes.Equal(got, want) {
+	if got, err := s.Read(p, from, to, maxBytes, nil); err != nil || !bytes.Equal(got, want) {
 		return fmt.Errorf("of [%d, %d) it reads %d bytes, want %d: %v", from, to, len(got), len(want), err)
 	}
 	if got, err := s.SeekTimestamp(p, from, to, ts); err != nil || got < from || got > latest {
@@ -424,7 +424,7 @@ func TestReadersBesideTheCleaner(t *testing.T) {
 							return
 						default:
 						}
-						if _, err := s.Read(1, 0, 1<<40, 1<<30, true, nil); err != nil {
+						if _, err := s.Read(1, 0, 1<<40, 1<<30, nil); err != nil {
 							t.Error(err)
 							return
 						}

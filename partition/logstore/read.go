@@ -45,16 +45,14 @@ func (s *Store) Entries(p kafka.PartitionNumber, lo, hi consensus.Index, maxByte
 }
 
 // Read appends record batches to dst; see partition.Reader.
-func (s *Store) Read(
-	p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, atLeastOne bool, dst []byte,
-) ([]byte, error) {
+func (s *Store) Read(p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, dst []byte) ([]byte, error) {
 	err := s.view(p, func(v *view) {
 		var wanted selection
 		for i, at := range v.from(v.seekOffset(from)) {
 			if at.next == 0 {
 				continue
 			}
-			if wanted.bytes+at.DataBytes > maxBytes && (wanted.bytes > 0 || !atLeastOne) {
+			if wanted.bytes+at.DataBytes > maxBytes && wanted.bytes > 0 {
 				break
 			}
 			if wanted.add(i, at); at.next >= to {

@@ -56,14 +56,11 @@ func isOfNoIndex(err error) bool {
 	return isDamage(err) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, pebble.ErrDBNotPristine)
 }
 
-// ensureDump writes a dump where there is none, and where a partition has become incomplete since. No replay may meet
-// that damage again, from the index or from the dump: it would pass over the partition's writes that are still to come.
+// ensureDump writes a dump where there is none, and where a partition is incomplete. No replay may meet that damage
+// again, from the index or from the dump: it would pass over the partition's writes that are still to come.
 func (s *Store) ensureDump() error {
 	c := &s.cleaner
-	isNews := func(l *partitionLog) bool {
-		return l.isIncomplete && (l.isDirty || l.saved > c.dump.upto || s.o.AcceptLoss)
-	}
-	if len(s.index.partitions(isNews)) > 0 {
+	if len(s.index.partitions(func(l *partitionLog) bool { return l.isIncomplete })) > 0 {
 		if err := s.save(); err != nil {
 			return err
 		}

@@ -280,9 +280,12 @@ func TestReindexIsKilledBetweenItsRenames(t *testing.T) {
 	if _, err := Open(o); !errors.Is(err, killed) {
 		t.Fatal(err)
 	}
-	s := open(t, roomy(fs))
-	defer s.Close()
-	expectLog(t, s, 4, 3, true)
+	o = roomy(fs)
+	for _, o.Reindex = range []bool{false, true} { // the dump has to know of it, too
+		s := open(t, o)
+		expectLog(t, s, 4, 3, true)
+		s.Close()
+	}
 }
 
 // Pebble takes damage in its own log for a torn tail, and opens as it was earlier. A replay from there would miss the

@@ -30,7 +30,7 @@ func writeMixed(t testing.TB, s *Store, partitions, batches, batchBytes int) {
 // fetchAll reads a partition as a consumer does, and returns the number of bytes.
 func fetchAll(t testing.TB, s *Store, p kafka.PartitionNumber) (bytes int) {
 	for from := kafka.Offset(0); ; {
-		got, err := s.Read(p, from, 1<<40, 1<<20, true, nil)
+		got, err := s.Read(p, from, 1<<40, 1<<20, nil)
 		if err != nil {
 			t.Error(err)
 		}
@@ -87,7 +87,7 @@ func TestSortingAroundDamage(t *testing.T) {
 	overwrite(t, fs, recordFiles(t, fs)[0], 1000)
 	for range 2 {
 		for p := range kafka.PartitionNumber(40) {
-			_, _ = s.Read(p+1, 0, 60, 1<<20, true, nil)
+			_, _ = s.Read(p+1, 0, 60, 1<<20, nil)
 		}
 		clean(t, s)
 	}

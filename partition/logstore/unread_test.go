@@ -36,7 +36,7 @@ func stored(t *testing.T) *vfs.MemFS {
 // open files has not failed.
 func TestFailedReadIsTheEnd(t *testing.T) {
 	reads := map[string]func(s *Store) error{
-		"a fetch":           func(s *Store) error { _, err := s.Read(1, 0, 20, 1<<20, true, nil); return err },
+		"a fetch":           func(s *Store) error { _, err := s.Read(1, 0, 20, 1<<20, nil); return err },
 		"a load":            func(s *Store) error { _, err := s.Load(1); return err },
 		"a follower's read": func(s *Store) error { _, err := s.Entries(1, 1, 20, 1<<20); return err },
 	}
@@ -91,12 +91,12 @@ func TestDamagedDataIsNotTheEnd(t *testing.T) {
 	s := open(t, o)
 	defer s.Close()
 	for range 2 {
-		if _, err := s.Read(1, 0, 20, 1<<20, true, nil); !errors.Is(err, ErrDamaged) ||
+		if _, err := s.Read(1, 0, 20, 1<<20, nil); !errors.Is(err, ErrDamaged) ||
 			!strings.Contains(err.Error(), "go on at offset 1: data/records/0000000000000008-") {
 			t.Errorf("damaged data is read with %v", err)
 		}
 	}
-	if got, err := s.Read(1, 1, 20, 1<<20, true, nil); err != nil || len(got) < 19*10_000 {
+	if got, err := s.Read(1, 1, 20, 1<<20, nil); err != nil || len(got) < 19*10_000 {
 		t.Errorf("of what lies behind it %d bytes are read, and %v", len(got), err)
 	}
 	writeBatches(t, s, 2, 1, 1, 100)

@@ -163,7 +163,7 @@ func TestFolderOfFormat1(t *testing.T) {
 		if got, err := s.Load(1); err != nil || got.Hard != want || got.Checkpoint != nil {
 			t.Errorf("%+v, %v", got, err)
 		}
-		_, err = s.Read(5, 0, 10, 1000, true, nil)
+		_, err = s.Read(5, 0, 10, 1000, nil)
 		for _, err := range []error{err, s.Clean(t.Context())} {
 			if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "entry 1 of partition 5") {
 				t.Errorf("a damaged entry: %v", err)

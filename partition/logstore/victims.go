@@ -13,15 +13,15 @@ type usage struct {
 	live int64
 	// next is where the next file begins, in generation 0. It is 0 in the others, which no start replays.
 	next recordlog.Position
-	// isDropped says that a drop has left much of it waste; see wasteOfDrop.
-	isDropped bool
+	// isDueAfterDrop says that a drop has left much of it waste; see droppedShareMin.
+	isDueAfterDrop bool
 }
 
 func (u usage) waste() int64 { return u.Bytes - u.live }
 
-func (u usage) share(bytes int64) float64 { return float64(bytes) / float64(max(1, u.Bytes)) }
+func (u usage) wasteShare() float64 { return shareOf(u.File, u.waste()) }
 
-func (u usage) wasteShare() float64 { return u.share(u.waste()) }
+func shareOf(f recordlog.File, bytes int64) float64 { return float64(bytes) / float64(max(1, f.Bytes)) }
 
 func sum(files []usage) (live, waste int64) {
 	for _, f := range files {
@@ -34,17 +34,17 @@ func sum(files []usage) (live, waste int64) {
 const (
 	// wasteAlways is for what a few rows of the metadata or of groups keep from being freed.
 	wasteAlways = 31.0 / 32
-	// wasteOfDrop counts only what the drop has taken: the file's other data may be about to end by itself.
-	wasteOfDrop = 1.0 / 8
-	// wasteAfterDrop counts all waste. It holds after a start, too: a drop may have come just before it.
-	wasteAfterDrop = 1.0 / 2
+	// droppedShareMin counts only what the drop has taken: the file's other data may be about to end by itself.
+	droppedShareMin = 1.0 / 8
+	// wasteAfterDropOrStart counts all waste. A start knows of no drop, though one may have come just before it.
+	wasteAfterDropOrStart = 1.0 / 2
 	// wasteWhenFull is small: a node whose disk is full has nothing better to do than to copy.
 	wasteWhenFull = 1.0 / 64
 )
 
 const (
 	// liveOfWaste is how many live bytes there have to be for each byte of waste. Disk use so stays within a quarter
-	// above what retention keeps, and at worst four bytes are copied to free one.
+	// above what retention keeps, for which at worst four bytes are copied to free one.
 	liveOfWaste = 4
 	// wasteMin is more than a copy of the file would have, whose last block is filled up.
 	wasteMin = 8 << 10
@@ -64,10 +64,11 @@ func chooseVictims(files []usage, isFull bool) (victims []usage, isUrgent bool) 
 		func(a, b usage) int { return cmp.Compare(b.wasteShare(), a.wasteShare()) })
 	for _, f := range files {
 		// Of a waste that is over its bound some file has more than its share.
-		isWanted := f.isDropped || f.wasteShare() >= share || waste*liveOfWaste > live && f.waste()*liveOfWaste > f.live
+		isWanted := f.isDueAfterDrop || f.wasteShare() >= share ||
+			waste*liveOfWaste > live && f.waste()*liveOfWaste > f.live
 		if f.live == 0 || f.waste() >= wasteMin && isWanted {
 			victims, waste = append(victims, f), waste-f.waste()
-			isUrgent = isUrgent || f.isDropped
+			isUrgent = isUrgent || f.isDueAfterDrop
 		}
 	}
 	return victims, isUrgent

@@ -268,7 +268,7 @@ func (c *simChecks) alike() string {
 }
 
 func (c *simChecks) records(n *simNode, number kafka.PartitionNumber, from kafka.Offset) []byte {
-	b, err := n.store.Undamaged().Read(number, from, 1<<62, 1<<30, true, nil)
+	b, err := n.store.Undamaged().Read(number, from, 1<<62, 1<<30, nil)
 	if err != nil {
 		c.s.t.Fatal(err)
 	}

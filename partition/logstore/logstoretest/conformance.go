@@ -127,7 +127,7 @@ func empty(t *testing.T, h *Harness) {
 	if s.Hard.Known || s.Last != 0 || s.Checkpoint != nil {
 		t.Errorf("%+v", s)
 	}
-	if got, err := h.Read(p, 0, 100, 1000, true, nil); err != nil || len(got) != 0 {
+	if got, err := h.Read(p, 0, 100, 1000, nil); err != nil || len(got) != 0 {
 		t.Errorf("%d bytes, %v", len(got), err)
 	}
 	if _, err := h.Entries(p, 1, 2, 100); !errors.Is(err, partition.ErrCompacted) {
@@ -238,25 +238,23 @@ func readByOffset(t *testing.T, h *Harness) {
 	log(t, h)
 	size := len(Batch(t, 0, 3, 500))
 	for _, c := range []struct {
-		from, to   kafka.Offset
-		maxBytes   int
-		atLeastOne bool
-		first, n   int // the first batch's base offset and how many there are
+		from, to kafka.Offset
+		maxBytes int
+		first, n int // the first batch's base offset and how many there are
 	}{
-		{0, 120, 1 << 20, true, 0, 40},
-		{1, 120, 1 << 20, true, 0, 40},
-		{3, 120, 1 << 20, true, 3, 39},
-		{59, 120, 2 * size, true, 57, 2},
-		{60, 120, 1, true, 60, 1},
-		{60, 120, 1, false, 0, 0},
-		{60, 120, size, false, 60, 1},
-		{100, 106, 1 << 20, true, 99, 3},
-		{119, 120, 1 << 20, true, 117, 1},
-		{120, 200, 1 << 20, true, 0, 0},
-		{60, math.MaxInt64, math.MaxInt, true, 60, 20},
-		{60, 1 << 40, math.MaxInt, true, 60, 20},
+		{0, 120, 1 << 20, 0, 40},
+		{1, 120, 1 << 20, 0, 40},
+		{3, 120, 1 << 20, 3, 39},
+		{59, 120, 2 * size, 57, 2},
+		{60, 120, 1, 60, 1},
+		{60, 120, size, 60, 1},
+		{100, 106, 1 << 20, 99, 3},
+		{119, 120, 1 << 20, 117, 1},
+		{120, 200, 1 << 20, 0, 0},
+		{60, math.MaxInt64, math.MaxInt, 60, 20},
+		{60, 1 << 40, math.MaxInt, 60, 20},
 	} {
-		got, err := h.Read(p, c.from, c.to, c.maxBytes, c.atLeastOne, []byte("before"))
+		got, err := h.Read(p, c.from, c.to, c.maxBytes, []byte("before"))
 		if err != nil || !bytes.HasPrefix(got, []byte("before")) {
 			t.Fatalf("%+v: %v", c, err)
 		}

@@ -164,10 +164,10 @@ func mend(t *testing.T, h *Harness) {
 	_, err := h.Entries(p, 70, 80, 1<<20)
 	expectDamage(t, err)
 	h.expect(t, 71, 101, all[70:])
-	if got, err := h.Read(p, 67, 100, 1<<20, true, nil); err != nil || len(got) != 2*len(all[0].Data) {
+	if got, err := h.Read(p, 67, 100, 1<<20, nil); err != nil || len(got) != 2*len(all[0].Data) {
 		t.Errorf("of the batches before it %d bytes are read, and %v", len(got), err)
 	}
-	_, err = h.Read(p, 69, 100, 1<<20, true, nil)
+	_, err = h.Read(p, 69, 100, 1<<20, nil)
 	expectDamage(t, err)
 
 	// The other replica has let go of less, and has gone on with another leader.

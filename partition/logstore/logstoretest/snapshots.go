@@ -30,7 +30,7 @@ func snapshot(t *testing.T, h *Harness) {
 	if got, err := h.Entries(p, 27, 51, 1<<30); err != nil || len(got) != 24 {
 		t.Errorf("%d entries are left, %v", len(got), err)
 	}
-	got, err := h.Read(p, 61, 120, 1<<20, true, nil)
+	got, err := h.Read(p, 61, 120, 1<<20, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func reset(t *testing.T, h *Harness) {
 			t.Errorf("an entry of before: %v", err)
 		}
 		for _, from := range []kafka.Offset{0, 61, 119, 300, 301} {
-			got, err := h.Read(p, from, 303, 1<<20, true, nil)
+			got, err := h.Read(p, from, 303, 1<<20, nil)
 			if err != nil || len(got) == 0 || record.Batch(got).BaseOffset() != 300 ||
 				record.Batch(got).Size() != len(got) {
 				t.Errorf("from offset %d: %d bytes, %v", from, len(got), err)
