@@ -16,8 +16,10 @@ import (
 )
 
 const (
-	// generations is how many there are of files. What survives in the last one stays in it.
-	generations = 8
+	// generations is how many there are of files. The last one is for entries that are about to end. What survives in
+	// that one, or in the one before, stays in it.
+	generations      = 8
+	endingGeneration = generations - 1
 	// filesAtOnce is how many files a round sorts, or fills with entries of an earlier format: about 100 MB/s.
 	filesAtOnce = 10
 	// dumpsFreed is how many times its size a new dump has to let go, unless space is wanted: then once is enough.
@@ -38,9 +40,9 @@ const (
 // The log is in the order of time. So where all topics are kept equally long, retention empties whole files. Where
 // they are not, the survivors of a file are copied to the next generation, apart from younger data. They are copied
 // again only when some among them end in their turn: a byte is copied once for each retention that is shorter than
-// its own, and once more each time that a file is cleaned while only some of such data in it has ended. What counts is
-// how long data lives: one retention.bytes is several retentions for partitions that are written at different rates. A
-// full disk is an exception: there nearly every file with waste is copied.
+// its own, and seldom once more. What is left in a file of a partition that is ending there is copied to a generation
+// of its own. A retention is how long data lives: one retention.bytes is several for partitions that are written at
+// different rates. A full disk is an exception: there nearly every file with waste is copied.
 type cleaner struct {
 	store     *Store
 	fetched   fetchCounts

@@ -70,12 +70,17 @@ func diskUse(t *testing.T, s *Store) (bytes int64, spares int) {
 	return bytes, spares
 }
 
-// generationsOf returns the highest generation in which an entry of a partition lies.
+// generationsOf returns the highest generation in which an entry of a partition lies. That of entries which are about
+// to end counts as the first.
 func generationsOf(t *testing.T, s *Store, p kafka.PartitionNumber) (highest int) {
 	t.Helper()
 	err := s.view(p, func(v *view) {
 		for _, at := range v.from(v.snapshot + 1) {
-			highest = max(highest, at.Position.Generation())
+			if g := at.Position.Generation(); g == endingGeneration {
+				highest = max(highest, 1)
+			} else {
+				highest = max(highest, g)
+			}
 		}
 	})
 	if err != nil {
@@ -168,6 +173,25 @@ func TestRetentions(t *testing.T) {
 				t.Error("no file was used again")
 			}
 		})
+	}
+}
+
+// What is left of a partition that retention is taking does not share its copy's file with those that stay.
+func TestEndingEntriesAreCopiedApart(t *testing.T) {
+	s := open(t, small(vfs.NewMem()))
+	defer s.Close()
+	for i := consensus.Index(1); i <= 12; i++ {
+		writeBatches(t, s, 1, i, i, 5000)
+		writeBatches(t, s, 2, i, i, 1000)
+	}
+	letGo(t, s, 1, 8)
+	clean(t, s)
+	for p, want := range map[kafka.PartitionNumber]int{1: endingGeneration, 2: 1} {
+		got := 0
+		if err := s.view(p, func(v *view) { got = v.locate(9).Position.Generation() }); err != nil || got != want {
+			t.Errorf("entry 9 of partition %d is in generation %d, want %d: %v", p, got, want, err)
+		}
+		expectBatches(t, s, p, 9, 12)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // movedAtOnce is how many runs are moved in the index while other writes wait.
 const movedAtOnce = 64
 
-// empty copies the runs of some files of one generation to the next one, sorted by partition, and has the index point
+// empty copies the runs of some files of one generation to later ones, sorted by partition, and has the index point
 // there. A damaged entry stays where it is, with the rest of its run.
 func (c *cleaner) empty(ctx context.Context, files ...usage) error {
 	type entries struct {
@@ -36,14 +36,26 @@ func (c *cleaner) empty(ctx context.Context, files ...usage) error {
 		return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.first, b.first))
 	})
 	c.stepBegan = time.Now()
-	generation := min(files[0].Base.Generation()+1, generations-1)
-	for _, e := range all {
+	generation := 0
+	for i, e := range all {
+		if i == 0 || all[i-1].partition != e.partition {
+			generation = nextGeneration(e.file.Base.Generation(), c.store.index.isEnding(e.partition, e.first))
+		}
 		err := c.passOver(*e.file, c.copy(e.partition, e.first, e.last, generation))
 		if err = cmp.Or(err, c.pace(ctx), ctx.Err()); err != nil {
 			return err
 		}
 	}
 	return c.commitMoves()
+}
+
+// nextGeneration returns where the entries of a partition are copied to. Those that retention is about to take stay
+// apart, or their neighbours would soon be copied again.
+func nextGeneration(from int, isEnding bool) int {
+	if isEnding || from == endingGeneration {
+		return endingGeneration
+	}
+	return min(from+1, endingGeneration-1)
 }
 
 // paceBytes is how much the cleaner copies before it lets others have the disk.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"troupe/partition/consensus"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore/recordlog"
 )
@@ -85,6 +86,14 @@ func (x *index) liveBytes() map[recordlog.Position]int64 {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	return maps.Clone(x.live)
+}
+
+// isEnding tells whether an entry is the next of its partition to go, after others have gone.
+func (x *index) isEnding(p kafka.PartitionNumber, i consensus.Index) bool {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	l := x.logs[p]
+	return l != nil && l.snapshot > 0 && i <= l.snapshot+1
 }
 
 // runsIn returns the runs that lie in a file, by partition and index.
