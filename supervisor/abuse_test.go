@@ -267,7 +267,7 @@ func TestDrainEndsLongPolls(t *testing.T) {
 
 // Long polls that leave no room on their connection do not keep it once its client is gone.
 func TestLongPollsOfAClientThatIsGone(t *testing.T) {
-	n := troupetest.Start(t)
+	n := troupetest.Start(t, "connections.max.idle.ms=9223372036854775807")
 	if _, err := kadm.NewClient(client(t, n)).CreateTopic(testContext(t), 1, 1, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}

@@ -99,7 +99,7 @@ func (c *conn) readRequest(decoder *api.Decoder, in *bufio.Reader, length, prove
 
 // hurryAfter is how long a reader waits for room before the fetches that take it are answered with what there is. Until
 // it reads again it does not see that its client is gone, and a fetch may ask to wait for days. So may a member of a
-// group, whose connection is cut after connections.max.idle.ms more.
+// group, whose connection is cut after connections.max.idle.ms.
 const hurryAfter = time.Second
 
 // awaitRoom waits until the connection has room for one more request of a length. While the node's memory is short, a
@@ -116,7 +116,7 @@ func (c *conn) awaitRoom(length int) bool {
 		defer time.AfterFunc(hurryAfter, func() { c.l.o.Env.System.Root().Send(c.pid, &hurry{}) }).Stop()
 		if idle := c.l.o.IdleMax; idle > 0 {
 			cut := func() { c.cut(fmt.Sprintf("its requests have left no room for the next one for %v", idle)) }
-			defer time.AfterFunc(hurryAfter+idle, cut).Stop()
+			defer time.AfterFunc(max(idle, 2*hurryAfter), cut).Stop()
 		}
 	}
 	for mustWait() {
