@@ -239,34 +239,42 @@ func TestFetchOfWhatIsColdElsewhere(t *testing.T) {
 // all of them the fetch waits no longer for min.bytes.
 func TestFetchOfManySmallBatches(t *testing.T) {
 	small := batch(t, 0, 1, 1)
-	for name, isBothBusy := range map[string]bool{"one is busy": false, "both are": true} {
+	const share = batchesMax / 4
+	for name, c := range map[string]struct {
+		partitions []int32 // of which only 0 and 1 exist
+		want       []int
+	}{
+		"both are busy":            {[]int32{0, 1}, []int{2 * share, 2 * share}},
+		"one is idle":              {[]int32{0, 1}, []int{4 * share, 0}},
+		"two are busy beside more": {[]int32{0, 1, 7, 8}, []int{2 * share, 2 * share, 0, 0}},
+	} {
 		b := newBench(t, nil)
-		q := fetchRequest(12, 0, 1)
+		q := fetchRequest(12, c.partitions...)
 		q.MinBytes, q.Topics[0].Partitions[0].LastFetchedEpoch = 1<<20, 3
 		r := b.send(q)
-		giveAll := func(to asked[*partition.Fetch]) {
-			b.reply(to.Reply, fetched(slices.Repeat([]record.Batch{small}, to.Body.MaxBatches)...), nil)
+		give := func(to asked[*partition.Fetch], batches int) int {
+			b.reply(to.Reply, fetched(slices.Repeat([]record.Batch{small}, min(batches, to.Body.MaxBatches))...), nil)
+			return min(batches, to.Body.MaxBatches)
 		}
 		one, two := question[*partition.Fetch](b), question[*partition.Fetch](b)
-		want := []int{batchesMax / 2, batchesMax / 2}
-		if giveAll(one); isBothBusy {
-			giveAll(two)
-		} else {
-			want = []int{batchesMax, 0}
-			b.reply(two.Reply, fetched(), nil)
+		for i, given := range []int{give(one, c.want[0]), give(two, c.want[1])} {
+			if given == c.want[i] {
+				continue
+			}
 			again := question[*partition.Fetch](b)
 			// The client's epoch is not that of the batch before this offset.
-			if giveAll(again); again.Body.Offset != small.NextOffset() || again.Body.LastFetchedEpoch != kafka.NoEpoch {
+			if again.Body.Offset != small.NextOffset() || again.Body.LastFetchedEpoch != kafka.NoEpoch {
 				t.Errorf("%s: it is asked again with %+v", name, again.Body)
 			}
+			give(again, batchesMax)
 		}
 		a := response[*kmsg.FetchResponse](b, r)
 		if a == nil || r.FoundNothing {
 			t.Fatalf("%s: it is answered: %v; it has found nothing: %v", name, a != nil, r.FoundNothing)
 		}
 		for i, p := range a.Topics[0].Partitions {
-			if got := len(p.RecordBatches) / len(small); got != want[i] {
-				t.Errorf("%s: partition %d has %d batches, want %d", name, i, got, want[i])
+			if got := len(p.RecordBatches) / len(small); got != c.want[i] {
+				t.Errorf("%s: partition %d has %d batches, want %d", name, i, got, c.want[i])
 			}
 		}
 	}
