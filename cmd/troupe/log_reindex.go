@@ -36,7 +36,7 @@ index that is there stays.
 
 Nothing is lost by that. Where one of these writes is damaged too it fails, unless --accept-data-loss is given. Then the
 replica whose write that was loses all later ones. It is made anew from other replicas, or waits for troupe partition
-recover.`,
+recover. Where more than 16 KiB in a row are damaged, that holds for ALL replicas of the node, and for its metadata.`,
 		Example: "  troupe log reindex --data /var/lib/troupe",
 	}
 	cmd.Flags().StringVar(&data, "data", "./troupe-data", "the node's data folder")
@@ -48,8 +48,8 @@ recover.`,
 func reindex(c *console, data string, acceptLoss bool) error {
 	dump, err := os.Stat(filepath.Join(data, logstore.DumpFile)) // first: the store would write into any folder
 	if err != nil {
-		return fmt.Errorf("%w; name the node's data folder with --data. If this is it, see 'troupe manual failures'",
-			err)
+		return fmt.Errorf("%w; name the node's data folder with --data. If this is it, no index can be made without "+
+			"that file; see 'troupe manual failures'", err)
 	}
 	if !isOwner(dump) {
 		return fmt.Errorf("%s belongs to another user, whose node could not open the new index; run this as that user",

@@ -12,7 +12,8 @@ import (
 	"troupe/partition/logstore/recordlog"
 )
 
-var errLoss = errors.New("a write is lost, and with it all later ones of its partition. " +
+var errLoss = errors.New("a write is lost, and with it all later ones of its partition; " +
+	"of all partitions, where more than 16 KiB in a row are damaged. " +
 	"Where the node starts with the index that is there, keep that; " +
 	"otherwise `troupe log reindex --accept-data-loss` goes on without them")
 
