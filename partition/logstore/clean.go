@@ -17,7 +17,7 @@ import (
 
 const (
 	// generations is how many there are of files. The last one is for entries that are about to end. What survives in
-	// that one, or in the one before, stays in it.
+	// the one before stays in it.
 	generations      = 8
 	endingGeneration = generations - 1
 	// filesAtOnce is how many files a round sorts, or fills with entries of an earlier format: about 100 MB/s.
@@ -242,7 +242,9 @@ func (c *cleaner) files() (files []usage) {
 		}
 	}
 	for i, f := range files {
-		files[i].live, files[i].isDueAfterDrop = live[f.Base], c.dueAfterDrop[f.Base]
+		files[i].live = live[f.Base]
+		// A file that was open at the drop may have grown since.
+		files[i].isDueAfterDrop = c.dueAfterDrop[f.Base] && files[i].wasteShare() >= droppedShareMin
 	}
 	return slices.DeleteFunc(files, func(f usage) bool { return c.damaged[f.Base] && f.live > 0 })
 }

@@ -70,23 +70,44 @@ func diskUse(t *testing.T, s *Store) (bytes int64, spares int) {
 	return bytes, spares
 }
 
-// generationsOf returns the highest generation in which an entry of a partition lies. That of entries which are about
-// to end counts as the first.
+// generationsOf returns the highest generation in which an entry of a partition lies.
 func generationsOf(t *testing.T, s *Store, p kafka.PartitionNumber) (highest int) {
 	t.Helper()
 	err := s.view(p, func(v *view) {
 		for _, at := range v.from(v.snapshot + 1) {
-			if g := at.Position.Generation(); g == endingGeneration {
-				highest = max(highest, 1)
-			} else {
-				highest = max(highest, g)
-			}
+			highest = max(highest, at.Position.Generation())
 		}
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return highest
+}
+
+// A copyCounter counts how often each entry of one partition is found in another place.
+type copyCounter struct {
+	at     map[consensus.Index]recordlog.Position
+	copies map[consensus.Index]int
+}
+
+// look returns how often the entry was copied that was so most often.
+func (c *copyCounter) look(t *testing.T, s *Store, p kafka.PartitionNumber) (most int) {
+	t.Helper()
+	if c.at == nil {
+		c.at, c.copies = map[consensus.Index]recordlog.Position{}, map[consensus.Index]int{}
+	}
+	err := s.view(p, func(v *view) {
+		for i, at := range v.from(v.snapshot + 1) {
+			if was := c.at[i]; was != at.Position && at.Position.Generation() > 0 {
+				c.copies[i]++
+			}
+			c.at[i], most = at.Position, max(most, c.copies[i])
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return most
 }
 
 func TestChooseVictims(t *testing.T) {
@@ -143,6 +164,7 @@ func TestRetentions(t *testing.T) {
 			})))
 			s := open(t, o)
 			defer s.Close()
+			counters := make([]copyCounter, len(keeps))
 			for i := consensus.Index(1); i <= entries; i++ {
 				kept := int64(0)
 				for n, keep := range keeps {
@@ -156,6 +178,9 @@ func TestRetentions(t *testing.T) {
 					continue
 				}
 				clean(t, s)
+				for n := range counters {
+					counters[n].look(t, s, kafka.PartitionNumber(n+1))
+				}
 				if used, spares := diskUse(t, s); used > kept+kept/4+4*o.FileBytes || spares > 2 {
 					t.Fatalf("after entry %d retention keeps %d bytes, and the disk has %d with %d spares",
 						i, kept, used, spares)
@@ -164,7 +189,7 @@ func TestRetentions(t *testing.T) {
 			for n, keep := range keeps {
 				p := kafka.PartitionNumber(n + 1)
 				expectBatches(t, s, p, entries-keep+1, entries)
-				copies, shorter := generationsOf(t, s, p), slices.Index(keeps, keep)
+				copies, shorter := counters[n].look(t, s, p), slices.Index(keeps, keep)
 				if copies > shorter+min(1, shorter) {
 					t.Errorf("entries that are kept for %d were copied %d times", keep, copies)
 				}
@@ -176,22 +201,49 @@ func TestRetentions(t *testing.T) {
 	}
 }
 
-// What is left of a partition that retention is taking does not share its copy's file with those that stay.
+// What is left of a partition that retention is taking does not share its copy's file with those that stay. Where it
+// stays after all, it leaves those that end with its next copy.
 func TestEndingEntriesAreCopiedApart(t *testing.T) {
 	s := open(t, small(vfs.NewMem()))
 	defer s.Close()
 	for i := consensus.Index(1); i <= 12; i++ {
-		writeBatches(t, s, 1, i, i, 5000)
-		writeBatches(t, s, 2, i, i, 1000)
+		writeBatches(t, s, 1, i, i, 500)
+		writeBatches(t, s, 2, i, i, 500)
+		writeBatches(t, s, 3, i, i, 5000)
 	}
-	letGo(t, s, 1, 8)
-	clean(t, s)
-	for p, want := range map[kafka.PartitionNumber]int{1: endingGeneration, 2: 1} {
-		got := 0
-		if err := s.view(p, func(v *view) { got = v.locate(9).Position.Generation() }); err != nil || got != want {
-			t.Errorf("entry 9 of partition %d is in generation %d, want %d: %v", p, got, want, err)
+	expect := func(p kafka.PartitionNumber, generation int) {
+		t.Helper()
+		if got := generationsOf(t, s, p); got != generation {
+			t.Errorf("partition %d is in generation %d, want %d", p, got, generation)
 		}
-		expectBatches(t, s, p, 9, 12)
+		expectBatches(t, s, p, 7, 12)
+	}
+	letGo(t, s, 2, 1)
+	letGo(t, s, 3, 6)
+	clean(t, s)
+	expect(1, 1)
+	expect(2, endingGeneration)
+	expect(3, endingGeneration)
+	letGo(t, s, 3, 12)
+	clean(t, s)
+	expect(2, 1)
+	if got := nextGeneration(endingGeneration-1, false); got != endingGeneration-1 {
+		t.Errorf("what has survived most often goes to generation %d", got)
+	}
+}
+
+// A start knows of no drop before it. It cleans the files that are half waste, though all waste is within its bound.
+func TestStartCleansAsAfterADrop(t *testing.T) {
+	fs := vfs.NewMem()
+	s := open(t, small(fs))
+	writeBatches(t, s, 1, 1, 4, 10_000)
+	writeBatches(t, s, 2, 1, 500, 2000)
+	s.Drop(1, nil)
+	s.Close()
+	s = open(t, small(fs))
+	defer s.Close()
+	if clean(t, s); generationsOf(t, s, 2) != 1 {
+		t.Errorf("nothing is copied: %+v", s.Stats())
 	}
 }
 

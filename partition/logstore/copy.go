@@ -36,11 +36,8 @@ func (c *cleaner) empty(ctx context.Context, files ...usage) error {
 		return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.first, b.first))
 	})
 	c.stepBegan = time.Now()
-	generation := 0
-	for i, e := range all {
-		if i == 0 || all[i-1].partition != e.partition {
-			generation = nextGeneration(e.file.Base.Generation(), c.store.index.isEnding(e.partition, e.first))
-		}
+	for _, e := range all {
+		generation := nextGeneration(e.file.Base.Generation(), c.store.index.endsIn(e.partition, *e.file))
 		err := c.passOver(*e.file, c.copy(e.partition, e.first, e.last, generation))
 		if err = cmp.Or(err, c.pace(ctx), ctx.Err()); err != nil {
 			return err
@@ -52,8 +49,11 @@ func (c *cleaner) empty(ctx context.Context, files ...usage) error {
 // nextGeneration returns where the entries of a partition are copied to. Those that retention is about to take stay
 // apart, or their neighbours would soon be copied again.
 func nextGeneration(from int, isEnding bool) int {
-	if isEnding || from == endingGeneration {
+	switch {
+	case isEnding:
 		return endingGeneration
+	case from == endingGeneration: // it has not ended after all
+		return 1
 	}
 	return min(from+1, endingGeneration-1)
 }

@@ -54,6 +54,8 @@ type partitionLog struct {
 	recent  []location      // only ever appended to, or replaced: readers keep it without the lock
 	isDirty bool            // a write was applied that the rows lack
 	swept   consensus.Index // no run has an entry up to here. Invariant: swept <= snapshot
+	// sweptFile is the base of the file in which the entry lay that was swept last; 0 before the first.
+	sweptFile recordlog.Position
 }
 
 func (l *partitionLog) isEmpty() bool {

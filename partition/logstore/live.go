@@ -5,7 +5,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"troupe/partition/consensus"
 	"troupe/partition/kafka"
 	"troupe/partition/logstore/recordlog"
 )
@@ -45,6 +44,11 @@ func (x *index) sweepSome(b *pebble.Batch, p kafka.PartitionNumber) (more bool, 
 		return false, nil
 	}
 	upto := min(l.snapshot, r.first+sweptAtOnce)
+	if last, err := x.runFrom(p, upto); err != nil {
+		return false, err
+	} else if last.has(upto) {
+		l.sweptFile = x.fileOf(&last)
+	}
 	if err := x.cut(b, p, r.first, upto); err != nil {
 		return false, err
 	}
@@ -88,12 +92,12 @@ func (x *index) liveBytes() map[recordlog.Position]int64 {
 	return maps.Clone(x.live)
 }
 
-// isEnding tells whether an entry is the next of its partition to go, after others have gone.
-func (x *index) isEnding(p kafka.PartitionNumber, i consensus.Index) bool {
+// endsIn tells whether the newest entry that a partition has let go lay in a file. The rest there is next to go.
+func (x *index) endsIn(p kafka.PartitionNumber, f recordlog.File) bool {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	l := x.logs[p]
-	return l != nil && l.snapshot > 0 && i <= l.snapshot+1
+	return l != nil && l.sweptFile == f.Base
 }
 
 // runsIn returns the runs that lie in a file, by partition and index.

@@ -57,10 +57,16 @@ func isOfNoIndex(err error) bool {
 }
 
 // ensureDump writes a dump where there is none, and where a partition is incomplete. No replay may meet that damage
-// again, from the index or from the dump: it would pass over the partition's writes that are still to come.
+// again, from the index or from the dump: it would pass over the partition's writes that are still to come. So a dump
+// that can't be renewed stays only where the loss is no news to it.
 func (s *Store) ensureDump() error {
 	c := &s.cleaner
-	if len(s.index.partitions(func(l *partitionLog) bool { return l.isIncomplete })) > 0 {
+	isIncomplete := func(l *partitionLog) bool { return l.isIncomplete }
+	isNews := func(l *partitionLog) bool {
+		return l.isIncomplete && (l.isDirty || l.saved > c.dump.upto || s.o.AcceptLoss)
+	}
+	hasNews := len(s.index.partitions(isNews)) > 0
+	if len(s.index.partitions(isIncomplete)) > 0 { // a process that was killed after a reindex may have had news
 		if err := s.save(); err != nil {
 			return err
 		}
@@ -68,7 +74,7 @@ func (s *Store) ensureDump() error {
 		return nil
 	}
 	switch ok, err := c.renewDump(); {
-	case ok || err != nil || !c.dump.exists():
+	case ok || err != nil || !c.dump.exists() || !hasNews:
 		return err
 	case c.isIndexDamaged:
 		return fmt.Errorf("%s: %w", s.adviseReindex(), ErrDamaged)
@@ -183,7 +189,7 @@ func (s *Store) finishReindex() error {
 
 func (s *Store) rebuild(x *index) error {
 	if err := s.loadDump(x.db); err != nil {
-		return err
+		return fmt.Errorf("%w; a node that starts with the index that is there writes that file anew", err)
 	}
 	if _, err := readIdentity(x.db); err != nil {
 		return err

@@ -242,7 +242,7 @@ func TestRecordFilesAreDeleted(t *testing.T) {
 }
 
 // withoutNewestFile returns a disk on which partition 4 has six entries, of which the file with the last three is gone.
-func withoutNewestFile(t *testing.T) vfs.FS {
+func withoutNewestFile(t *testing.T) *vfs.MemFS {
 	fs := vfs.NewMem()
 	for _, last := range []consensus.Index{3, 6} {
 		s := open(t, roomy(fs))
@@ -331,5 +331,42 @@ func TestDamagedDumpIsRenewed(t *testing.T) {
 		clean(t, s)
 		expectBatches(t, s, 1, 1, 10)
 		s.Close()
+	}
+}
+
+// A loss that the dump has long known of is no reason to delete it on a full disk, nor to refuse a damaged row.
+func TestStartWithAnOldLoss(t *testing.T) {
+	fs := withoutNewestFile(t)
+	o := roomy(fs)
+	o.Reindex, o.AcceptLoss = true, true
+	s := open(t, o)
+	chunks := [][]byte{make([]byte, 20_000)}
+	write(t, s, partition.Write{Partition: 2, Snapshot: &partition.Snapshot{Index: 1, Term: 1}, Chunks: chunks})
+	if err := errors.Join(s.index.db.Flush(), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	s = open(t, roomy(newSmallDisk(fs, 64<<20, 500<<10)))
+	if s.Close(); !s.has(DumpFile) {
+		t.Error("the dump is gone")
+	}
+	damageBlobs(t, fs)
+	open(t, roomy(fs)).Close()
+}
+
+// A loss of power leaves no index that is older than its dump: that would pass for one that has lost rows.
+func TestIndexIsSyncedBeforeItsDump(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	s := open(t, small(fs))
+	defer s.Close()
+	writeBatches(t, s, 1, 1, 10, 1000)
+	if err := s.index.save(); err != nil {
+		t.Fatal(err)
+	}
+	if ok, err := s.cleaner.renewDump(); !ok {
+		t.Fatal(err)
+	}
+	next := &Store{o: small(fs.CrashClone(vfs.CrashCloneCfg{})), room: s.room}
+	if next.o.Logger = s.o.Logger; next.knownEnd() < next.findDump().upto {
+		t.Errorf("the index has the writes before %x, the dump those before %x", next.knownEnd(), next.findDump().upto)
 	}
 }

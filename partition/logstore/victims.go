@@ -21,6 +21,14 @@ func (u usage) waste() int64 { return u.Bytes - u.live }
 
 func (u usage) wasteShare() float64 { return shareOf(u.File, u.waste()) }
 
+// worth orders files by what cleaning gains. One whose entries are about to end would soon be free without a copy.
+func (u usage) worth() float64 {
+	if u.Base.Generation() == endingGeneration && u.live > 0 {
+		return u.wasteShare() - 1
+	}
+	return u.wasteShare()
+}
+
 func shareOf(f recordlog.File, bytes int64) float64 { return float64(bytes) / float64(max(1, f.Bytes)) }
 
 func sum(files []usage) (live, waste int64) {
@@ -61,7 +69,7 @@ func chooseVictims(files []usage, isFull bool) (victims []usage, isUrgent bool) 
 	}
 	isUrgent = isFull || waste*liveOfWaste > live
 	files = slices.SortedStableFunc(slices.Values(files),
-		func(a, b usage) int { return cmp.Compare(b.wasteShare(), a.wasteShare()) })
+		func(a, b usage) int { return cmp.Compare(b.worth(), a.worth()) })
 	for _, f := range files {
 		// Of a waste that is over its bound some file has more than its share.
 		isWanted := f.isDueAfterDrop || f.wasteShare() >= share ||
