@@ -20,10 +20,9 @@ import (
 // are for replicas. v16 the current leader in the answer (KIP-951). v18 high watermark of replicas (KIP-1166).
 //
 // A fetch has two phases. First all partitions are asked what may be read; they answer with batches from memory, or
-// with the stretch of the log that has to be read from the store. Busy ones are asked again for the batches that
-// idle ones have left (shareRest). Where all that is less than min.bytes, they are waited
-// for. Then, in the order of the partitions and within the limits, what goes into the answer is picked, and only that
-// is read from the store.
+// with the stretch of the log that has to be read from the store. Busy ones are asked again for the batches that idle
+// ones have left (shareRest). Where all that is less than min.bytes, they are waited for. Then, in the order of the
+// partitions and within the limits, what goes into the answer is picked, and only that is read from the store.
 func fetch(r *Request) {
 	q := r.Body.(*kmsg.FetchRequest)
 	f := &fetching{r: r, q: q, context: r.env.fetches.context(q, r.image(), r.env.System.Now())}

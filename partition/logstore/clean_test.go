@@ -45,6 +45,14 @@ func letGo(t *testing.T, s *Store, p kafka.PartitionNumber, upto consensus.Index
 	write(t, s, partition.Write{Partition: p, Snapshot: &partition.Snapshot{Index: upto, Term: 1}})
 }
 
+func drop(t *testing.T, s *Store, p kafka.PartitionNumber) {
+	t.Helper()
+	s.Drop(p, nil)
+	if err := s.await(); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func clean(t *testing.T, s *Store) {
 	t.Helper()
 	if err := s.Clean(t.Context()); err != nil {
@@ -238,7 +246,7 @@ func TestStartCleansAsAfterADrop(t *testing.T) {
 	s := open(t, small(fs))
 	writeBatches(t, s, 1, 1, 4, 10_000)
 	writeBatches(t, s, 2, 1, 500, 2000)
-	s.Drop(1, nil)
+	drop(t, s, 1)
 	s.Close()
 	s = open(t, small(fs))
 	defer s.Close()
@@ -257,10 +265,7 @@ func TestDropGivesSpaceBack(t *testing.T) {
 				writeBatches(t, s, 1, i, i, 20_000)
 				writeBatches(t, s, 2, i, i, 1000)
 			}
-			s.Drop(1, nil)
-			if err := s.await(); err != nil {
-				t.Fatal(err)
-			}
+			drop(t, s, 1)
 			clean(t, s)
 			if used, _ := diskUse(t, s); used > 60*1200+5*o.FileBytes {
 				t.Errorf("%d bytes are used", used)
@@ -457,19 +462,16 @@ func TestDropOfASmallShare(t *testing.T) {
 		writeBatches(t, s, 1, i, i, 9000)
 		writeBatches(t, s, 2, i, i, 51_000)
 	}
-	drop := func(p kafka.PartitionNumber) (copied int64) {
-		s.Drop(p, nil)
-		if err := s.await(); err != nil {
-			t.Fatal(err)
-		}
+	copiedAfterDrop := func(p kafka.PartitionNumber) int64 {
+		drop(t, s, p)
 		clean(t, s)
 		return s.Stats().CopiedBytes
 	}
 	letGo(t, s, 1, 100)
-	if copied := drop(3); copied > 0 {
+	if copied := copiedAfterDrop(3); copied > 0 {
 		t.Errorf("%d bytes are copied for a partition that had none", copied)
 	}
-	if copied := drop(1); copied < 60*51_000 || copied > 100*52_000 {
+	if copied := copiedAfterDrop(1); copied < 60*51_000 || copied > 100*52_000 {
 		t.Errorf("%d bytes are copied, and the partition had entries beside %d", copied, 100*51_000)
 	}
 	expectBatches(t, s, 2, 1, 200)
