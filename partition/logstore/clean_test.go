@@ -151,6 +151,13 @@ func TestChooseVictims(t *testing.T) {
 			t.Errorf("%s: %v, %v", c.name, got, isUrgent)
 		}
 	}
+	ending := usage{File: recordlog.File{Base: endingGeneration<<56 + 8, Bytes: 100 << 20}, live: 10 << 20}
+	other := usage{File: recordlog.File{Bytes: 100 << 20}, live: 70 << 20}
+	for isFull, want := range map[bool]usage{false: other, true: ending} {
+		if victims, _ := chooseVictims([]usage{ending, other}, isFull); victims[0] != want {
+			t.Errorf("the disk is full: %v; %+v is cleaned first", isFull, victims[0])
+		}
+	}
 	block := usage{File: recordlog.File{Bytes: 4096}, live: 50}
 	if victims, _ := chooseVictims([]usage{block}, false); victims != nil {
 		t.Error("a file of one block is copied again and again")

@@ -21,9 +21,10 @@ func (u usage) waste() int64 { return u.Bytes - u.live }
 
 func (u usage) wasteShare() float64 { return shareOf(u.File, u.waste()) }
 
-// worth orders files by what cleaning gains. One whose entries are about to end would soon be free without a copy.
-func (u usage) worth() float64 {
-	if u.Base.Generation() == endingGeneration && u.live > 0 {
+// worth orders files by what cleaning gains. One whose entries are about to end would soon be free without a copy, and
+// comes last, unless it has a share of waste that is cleaned anyway.
+func (u usage) worth(share float64) float64 {
+	if u.Base.Generation() == endingGeneration && u.wasteShare() < share {
 		return u.wasteShare() - 1
 	}
 	return u.wasteShare()
@@ -69,7 +70,7 @@ func chooseVictims(files []usage, isFull bool) (victims []usage, isUrgent bool) 
 	}
 	isUrgent = isFull || waste*liveOfWaste > live
 	files = slices.SortedStableFunc(slices.Values(files),
-		func(a, b usage) int { return cmp.Compare(b.worth(), a.worth()) })
+		func(a, b usage) int { return cmp.Compare(b.worth(share), a.worth(share)) })
 	for _, f := range files {
 		// Of a waste that is over its bound some file has more than its share.
 		isWanted := f.isDueAfterDrop || f.wasteShare() >= share ||
