@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"slices"
 	"sort"
 	"sync/atomic"
 	"time"
@@ -43,6 +44,7 @@ type tail struct {
 	indexes []consensus.Index
 	added   []int64 // when, in nanoseconds since 1970
 	bytes   int64
+	block   []byte // to which small batches are copied; see pack
 	// fetched is the offset behind the furthest batch that was read from here. overflows says that the batch which a
 	// leader last dropped for want of room lay beyond that: whoever reads it will do so from the store.
 	fetched   kafka.Offset
@@ -68,6 +70,30 @@ func (t *tail) add(now time.Time, index consensus.Index, b record.Batch, leads b
 	t.overflows = t.overflows && leads
 }
 
+// A block takes at least 16 batches, and its tail has at least 16 times its size. So little of the blocks is unused.
+const (
+	blockBytes     = 64 << 10
+	packedBytesMax = blockBytes / 16
+	packsFromBytes = 16 * blockBytes
+)
+
+// pack returns what is to be proposed for a batch: a copy in a block where it is small and the tail is long, and else
+// the batch itself. The garbage collector then has few objects to mark, during which writes are held up.
+func (t *tail) pack(b record.Batch) record.Batch {
+	if t.bytes < packsFromBytes {
+		t.block = nil
+		return b
+	}
+	if len(b) > packedBytesMax {
+		return b
+	}
+	if len(b) > cap(t.block)-len(t.block) {
+		t.block = make([]byte, 0, blockBytes)
+	}
+	t.block = append(t.block, b...)
+	return slices.Clip(t.block[len(t.block)-len(b):])
+}
+
 // Release gives back what the partition has of the node's memory for recent batches, however it has ended. Nothing of
 // it is to be used any more.
 func (p *Partition) Release() { p.tail.drop(len(p.tail.batches)) }
@@ -81,7 +107,7 @@ func (t *tail) drop(n int) {
 	clear(t.batches[:n])
 	t.batches, t.indexes, t.added = t.batches[n:], t.indexes[n:], t.added[n:]
 	if len(t.batches) == 0 {
-		t.batches, t.indexes, t.added, t.overflows = nil, nil, nil, false
+		t.batches, t.indexes, t.added, t.block, t.overflows = nil, nil, nil, nil, false
 	}
 }
 

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
@@ -32,6 +33,31 @@ func TestTailsShareABudget(t *testing.T) {
 			kept.indexes[0] != consensus.Index(c.batches-c.holds+1) {
 			t.Errorf("%s: %d batches from entry %d on, %d bytes used; want %d",
 				c.name, len(kept.batches), kept.indexes[0], budget.Used(), c.holds)
+		}
+	}
+}
+
+// Small batches of a long tail share blocks, and none of them can grow into the next.
+func TestSmallBatchesArePacked(t *testing.T) {
+	for _, c := range []struct {
+		tail, batch int
+		isPacked    bool
+	}{
+		{packsFromBytes, packedBytesMax, true}, {packsFromBytes, 1000, true},
+		{packsFromBytes, packedBytesMax + 1, false}, {packsFromBytes - 1, 1000, false},
+	} {
+		kept := tail{bytes: int64(c.tail)}
+		var packed []record.Batch
+		for i := range 200 {
+			b := bytes.Repeat([]byte{byte(i)}, c.batch)
+			if packed = append(packed, kept.pack(b)); (&packed[i][0] != &b[0]) != c.isPacked {
+				t.Fatalf("%+v: batch %d is not so", c, i)
+			}
+		}
+		for i, b := range packed {
+			if !bytes.Equal(b, bytes.Repeat([]byte{byte(i)}, c.batch)) || c.isPacked && cap(b) > len(b) {
+				t.Errorf("%+v: batch %d has changed, or has room for %d bytes", c, i, cap(b))
+			}
 		}
 	}
 }
