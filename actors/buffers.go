@@ -15,14 +15,22 @@ var buffers [bufferShiftMax + 1]sync.Pool // of *[]byte
 
 func bufferBytes(shift int) int { return 5 << shift / 4 }
 
+// BufferBytes is the capacity of what TakeBuffer returns for n bytes.
+func BufferBytes(n int) int {
+	if n < 1<<bufferShiftMin || n > 1<<bufferShiftMax {
+		return 0
+	}
+	return bufferBytes(bits.Len(uint(n - 1)))
+}
+
 // TakeBuffer returns an empty slice with room for at least n bytes, whose memory may hold anything. It is nil where n
 // is too small or too large for a pool to pay. New memory has to be cleared and mapped, and is not in the processor's
 // cache: that costs about as much as to fill it from the page cache.
 func TakeBuffer(n int) []byte {
-	shift := bits.Len(uint(n - 1))
-	if n < 1<<bufferShiftMin || shift > bufferShiftMax {
+	if BufferBytes(n) == 0 {
 		return nil
 	}
+	shift := bits.Len(uint(n - 1))
 	if b, ok := buffers[shift].Get().(*[]byte); ok {
 		return (*b)[:0]
 	}

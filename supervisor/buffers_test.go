@@ -7,11 +7,13 @@ import (
 	"net"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/partition/record"
 	"troupe/supervisor"
 	"troupe/supervisor/troupetest"
 )
@@ -97,5 +99,55 @@ func TestUnreadAnswersHoldLittleMore(t *testing.T) {
 	}
 	if held := heap() - before; held > 2*answers*records*coldRecordBytes {
 		t.Errorf("answers of %d bytes hold %d", answers*records*coldRecordBytes, held)
+	}
+}
+
+// Requests for two partitions at once are read into pooled buffers. Every batch stays as it was sent while later
+// requests use these, also one that is nearly all of its request.
+func TestBatchesOutliveTheirFrames(t *testing.T) {
+	const requests, half = 30, 40_000
+	n := troupetest.Start(t)
+	c, ctx := client(t, n), testContext(t)
+	if _, err := kadm.NewClient(c).CreateTopic(ctx, 2, 1, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	publish(t, client(t, n, byHand()), "orders", 2, 0, 2) // both partitions are led now
+	valueOf := func(partition int32, offset int64) []byte {
+		size := half
+		if offset%3 == 0 {
+			size += (2*int(partition) - 1) * (half - 1000)
+		}
+		return bytes.Repeat([]byte{byte(2*offset) + byte(partition)}, size)
+	}
+	conn := connect(t, n)
+	for offset := int64(1); offset <= requests; offset++ {
+		q := kmsg.NewPtrProduceRequest()
+		q.Version, q.Acks, q.TimeoutMillis = 7, -1, 60_000
+		q.Topics = []kmsg.ProduceRequestTopic{{Topic: "orders"}}
+		for p := range int32(2) {
+			var w record.Builder
+			w.Add(record.Record{Timestamp: time.Now().UnixMilli(), Value: valueOf(p, offset)})
+			b, err := w.Build()
+			if err != nil {
+				t.Fatal(err)
+			}
+			q.Topics[0].Partitions = append(q.Topics[0].Partitions,
+				kmsg.ProduceRequestTopicPartition{Partition: p, Records: b})
+		}
+		if _, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	reader := client(t, n, kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	for got := 0; got < 2*(1+requests); {
+		f := reader.PollFetches(ctx)
+		if err := f.Err(); err != nil {
+			t.Fatalf("after %d records: %v", got, err)
+		}
+		f.EachRecord(func(r *kgo.Record) {
+			if got++; r.Offset > 0 && !bytes.Equal(r.Value, valueOf(r.Partition, r.Offset)) {
+				t.Errorf("offset %d of partition %d has changed", r.Offset, r.Partition)
+			}
+		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -143,31 +144,35 @@ func TestEveryVersionIsAnswered(t *testing.T) {
 	}
 }
 
-// A batch that is a small part of its request does not keep the request in memory.
-func TestSmallBatchLeavesItsFrame(t *testing.T) {
-	b := newBench(t, nil)
+// A batch that is a small part of its request does not keep the request in memory. After a request of only such batches
+// the next one is promised to keep nothing of its frame, whatever it has.
+func TestBatchesLeaveTheirFrame(t *testing.T) {
+	d := newBench(t, nil).env.NewDecoder()
 	small, big := batch(t, 0, 1, 10), batch(t, 0, 1, 10_000)
-	q := kmsg.NewPtrProduceRequest()
-	q.Version, q.Acks = 9, -1
-	q.Topics = []kmsg.ProduceRequestTopic{
-		{
-			Topic: "orders",
-			Partitions: []kmsg.ProduceRequestTopicPartition{
-				{Partition: 0, Records: small}, {Partition: 1, Records: big},
-			},
-		},
-	}
-	frame := kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)[4:]
-	r, err := b.decode(frame)
-	if err != nil {
-		t.Fatal(err)
-	}
-	clear(frame) // what lies in it is gone
-	if got := r.batches[0].batch; r.batches[0].err != nil || !bytes.Equal(got, small) {
-		t.Errorf("the small batch lies in the frame: %x, %v", got, r.batches[0].err)
-	}
-	if got := r.batches[1].batch; r.batches[1].err != nil || !bytes.Equal(got, make([]byte, len(big))) {
-		t.Errorf("the large batch was copied: %v", r.batches[1].err)
+	for i, c := range []struct {
+		second               record.Batch
+		isPromised, isCopied bool
+	}{{big, false, false}, {small, false, true}, {small, true, true}, {big, true, true}, {big, false, false}} {
+		q := produceRequest(9, -1, map[int32]record.Batch{0: small, 1: c.second})
+		frame := kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)[4:]
+		if other := []byte{0, byte(kmsg.JoinGroup)}; d.WillCopy(frame) != c.isPromised || d.WillCopy(other) {
+			t.Errorf("request %d: the promise is %v, and %v for another API", i, d.WillCopy(frame), d.WillCopy(other))
+		}
+		r, err := d.Open(frame, time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := d.Decode(r); err != nil {
+			t.Fatal(err)
+		}
+		clear(frame) // what lies in it is gone
+		if got := r.batches[0]; got.err != nil || !bytes.Equal(got.batch, small) {
+			t.Errorf("request %d: the small batch lies in the frame: %x, %v", i, got.batch, got.err)
+		}
+		if got := r.batches[1]; got.err != nil || bytes.Equal(got.batch, c.second) != c.isCopied ||
+			r.IsCopied != c.isCopied {
+			t.Errorf("request %d: the second batch is copied: want %v, told %v; %v", i, c.isCopied, r.IsCopied, got.err)
+		}
 	}
 }
 

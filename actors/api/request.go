@@ -28,6 +28,8 @@ type Request struct {
 	Held   int // credits that it holds until it is answered or waits; they are its connection's business
 	Waits  int // likewise, those that it holds while it waits for other clients
 	Body   kmsg.Request
+	// IsCopied is set by Decode where the request refers to no byte of its frame any more.
+	IsCopied bool
 	// CouldNotWait is set by its connection, where there were no credits to wait. FoundNothing is set by a fetch that
 	// is answered without records.
 	CouldNotWait, FoundNothing bool

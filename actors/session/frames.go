@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+
+	"troupe/actors"
 )
 
 // provenMax bounds what a client that has sent a large frame is believed of the next: a buffer that grows is cleared
@@ -14,12 +16,26 @@ const provenMax = 2 << 20
 
 // readFrame reads the frame that begins with the given length. Its buffer is as large as what the client has shown that
 // it sends, or a few times what has arrived, so that one that announces much and sends little costs little. It borrows
-// what its buffer takes before it makes it, and makes none while the reader's own buffer has room.
-func readFrame(from *bufio.Reader, length, proven int, borrow func(n int) bool) ([]byte, error) {
-	if first, err := from.Peek(min(length, from.Size())); err != nil {
-		return nil, fmt.Errorf("a request of %d bytes ended after %d: %w", length, len(first), err)
+// what its buffer takes before it makes it, and makes none while the reader's own buffer has room. The buffer is a
+// pooled one where isPooled says so of the frame's first bytes, and it need not grow.
+func readFrame(
+	from *bufio.Reader, length, proven int, borrow func(n int) bool, isPooled func(first []byte) bool,
+) ([]byte, error) {
+	first, err := from.Peek(min(length, from.Size()))
+	if err != nil {
+		return nil, errEnded(length, len(first), err)
 	}
 	size := min(length, max(4*from.Buffered(), min(proven, provenMax)))
+	if bytes := actors.BufferBytes(length); bytes > 0 && size == length && isPooled(first) {
+		if !borrow(bytes) {
+			return nil, net.ErrClosed
+		}
+		b := actors.TakeBuffer(length)[:length]
+		if n, err := io.ReadFull(from, b); err != nil {
+			return nil, errEnded(length, n, err)
+		}
+		return b, nil
+	}
 	var b []byte
 	for {
 		if !borrow(size - len(b)) {
@@ -29,13 +45,17 @@ func readFrame(from *bufio.Reader, length, proven int, borrow func(n int) bool) 
 		read := copy(grown, b)
 		n, err := io.ReadFull(from, grown[read:])
 		if err != nil {
-			return nil, fmt.Errorf("a request of %d bytes ended after %d: %w", length, read+n, err)
+			return nil, errEnded(length, read+n, err)
 		}
 		if size == length {
 			return grown, nil
 		}
 		b, size = grown, min(length, 4*size)
 	}
+}
+
+func errEnded(length, read int, err error) error {
+	return fmt.Errorf("a request of %d bytes ended after %d: %w", length, read, err)
 }
 
 // frameLength reads the length in front of a frame.

@@ -20,6 +20,8 @@ import (
 // buffered is the size of a bufio.Reader by default.
 const buffered = 4 << 10
 
+func never([]byte) bool { return false }
+
 func TestReadFrame(t *testing.T) {
 	content := bytes.Repeat([]byte("0123456789"), 100_000)
 	for _, length := range []int{0, 1, buffered - 1, buffered, buffered + 1, len(content)} {
@@ -27,10 +29,25 @@ func TestReadFrame(t *testing.T) {
 			"at once": bytes.NewReader(content), "by halves": iotest.HalfReader(bytes.NewReader(content)),
 		} {
 			borrowed := 0
-			b, err := readFrame(bufio.NewReader(from), length, 0, func(n int) bool { borrowed += n; return true })
+			borrow := func(n int) bool { borrowed += n; return true }
+			b, err := readFrame(bufio.NewReader(from), length, 0, borrow, never)
 			if err != nil || !bytes.Equal(b, content[:length]) || borrowed != length {
 				t.Errorf("%d bytes %s: got %d, borrowed %d, %v", length, name, len(b), borrowed, err)
 			}
+		}
+	}
+}
+
+// A pooled buffer is borrowed whole, and only for a client that has shown that it sends as much.
+func TestReadPooledFrame(t *testing.T) {
+	content := bytes.Repeat([]byte("0123456789"), 10_000)
+	length := len(content)
+	for proven, want := range map[int]int{length: actors.BufferBytes(length), length - 1: length} {
+		borrowed := 0
+		b, err := readFrame(bufio.NewReader(bytes.NewReader(content)), length, proven,
+			func(n int) bool { borrowed += n; return true }, func([]byte) bool { return true })
+		if err != nil || !bytes.Equal(b, content) || cap(b) != want || borrowed != want {
+			t.Errorf("after %d bytes: %d of %d, borrowed %d, want %d; %v", proven, len(b), cap(b), borrowed, want, err)
 		}
 	}
 }
@@ -39,7 +56,7 @@ func TestReadFrame(t *testing.T) {
 func TestReadFrameThatNeverComes(t *testing.T) {
 	borrowed := 0
 	_, err := readFrame(bufio.NewReader(bytes.NewReader(make([]byte, 5000))), 100<<20, 0,
-		func(n int) bool { borrowed += n; return true })
+		func(n int) bool { borrowed += n; return true }, never)
 	if !errors.Is(err, io.ErrUnexpectedEOF) || borrowed != 4*buffered {
 		t.Errorf("borrowed %d: %v", borrowed, err)
 	}
@@ -108,7 +125,7 @@ func FuzzFrames(f *testing.F) {
 			}
 			at += 4
 			borrowed := 0
-			frame, err := readFrame(in, length, proven, func(n int) bool { borrowed += n; return true })
+			frame, err := readFrame(in, length, proven, func(n int) bool { borrowed += n; return true }, never)
 			if most := max(buffered, 4*(len(sent)-at), proven) * 4; borrowed > min(most, length) {
 				t.Errorf("%d bytes were taken for a frame of which at most %d came", borrowed, len(sent)-at)
 			}
@@ -147,7 +164,7 @@ func TestReadFrameBorrowsNothingForItsBeginning(t *testing.T) {
 	_, err := readFrame(from, 400_000, 0, func(n int) bool {
 		t.Errorf("it borrows %d bytes", n)
 		return true
-	})
+	}, never)
 	if err == nil {
 		t.Error("the frame is whole")
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"troupe/actors"
 	"troupe/actors/api"
 )
 
@@ -76,7 +77,7 @@ func (c *conn) readRequest(decoder *api.Decoder, in *bufio.Reader, length, prove
 		defer c.release()
 	}
 	c.inFrame = true
-	frame, err := readFrame(in, length, proven, borrow)
+	frame, err := readFrame(in, length, proven, borrow, decoder.WillCopy)
 	c.inFrame = false
 	if err != nil {
 		return err
@@ -91,6 +92,9 @@ func (c *conn) readRequest(decoder *api.Decoder, in *bufio.Reader, length, prove
 	if err := decoder.Decode(r); err != nil {
 		c.dismiss(r) // its connection may stay for a while
 		return &refusal{err.Error()}
+	}
+	if r.IsCopied {
+		actors.GiveBuffer(frame)
 	}
 	r.ClientHost = c.host
 	c.serve(r)
