@@ -465,8 +465,9 @@ func TestConnectionLimits(t *testing.T) {
 	}
 }
 
-// Joins that leave no room on their connection can't be hurried. They keep it for connections.max.idle.ms at most.
-func TestJoinsOfAClientThatIsGone(t *testing.T) {
+// Joins that leave no room on their connection can't be hurried, and the node can't see whether their client is gone.
+// They keep the connection for connections.max.idle.ms at most.
+func TestJoinsThatFillTheirConnection(t *testing.T) {
 	n := troupetest.Start(t, "connections.max.idle.ms=1000", "group.initial.rebalance.delay.ms=600000")
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKey = "g"

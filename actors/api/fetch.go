@@ -188,8 +188,10 @@ func (f *fetching) maybePick() {
 			waiting++
 		}
 	}
+	if bytes < f.bytesMax && f.shareRest(batchesMax-batches) {
+		return
+	}
 	switch {
-	case bytes < f.bytesMax && f.shareRest(batchesMax-batches):
 	case f.enough, bytes >= int(f.q.MinBytes), batches >= batchesMax, f.q.MaxWaitMillis <= 0, known == 0:
 		f.pick()
 	case waiting < known:
