@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -10,10 +11,12 @@ import (
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/batchrepr"
 	"github.com/cockroachdb/pebble/v2/record"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/go-kit/log/level"
 
+	"troupe/partition/kafka"
 	"troupe/partition/logstore/recordlog"
 )
 
@@ -103,6 +106,29 @@ func (s *Store) loadDump(db *pebble.DB) error {
 		}
 		return s.commitBatch(db, b, pebble.NoSync)
 	})
+}
+
+// dumpHasRowsOf tells whether the dump has some partitions as the index has saved them. Nobody else uses the index.
+func (s *Store) dumpHasRowsOf(partitions []kafka.PartitionNumber) bool {
+	if len(partitions) == 0 {
+		return true
+	}
+	missing := map[string][]byte{}
+	for _, p := range partitions {
+		missing[string(key(logKey, p))] = s.index.logs[p].encode()
+	}
+	_ = s.readBatches(func(repr []byte) error { // what can't be read stays missing
+		for rows := batchrepr.Read(repr); ; {
+			_, key, row, ok, err := rows.Next()
+			if !ok {
+				return err
+			}
+			if bytes.Equal(missing[string(key)], row) {
+				delete(missing, string(key))
+			}
+		}
+	})
+	return len(missing) == 0
 }
 
 // checkDump reads the dump through now and then, and renews one that is damaged. Where no file is freed, nothing else

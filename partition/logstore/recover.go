@@ -56,25 +56,22 @@ func isOfNoIndex(err error) bool {
 	return isDamage(err) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, pebble.ErrDBNotPristine)
 }
 
-// ensureDump writes a dump where there is none, and where a partition is incomplete. No replay may meet that damage
-// again, from the index or from the dump: it would pass over the partition's writes that are still to come. So a dump
-// that can't be renewed stays only where the loss is no news to it.
+// ensureDump writes a dump where there is none, or one that does not know of a loss. No replay may meet that damage
+// again, from the index or from the dump: it would pass over the partition's writes that are still to come. So such a
+// dump is deleted where it can't be renewed.
 func (s *Store) ensureDump() error {
 	c := &s.cleaner
-	isIncomplete := func(l *partitionLog) bool { return l.isIncomplete }
-	isNews := func(l *partitionLog) bool {
-		return l.isIncomplete && (l.isDirty || l.saved > c.dump.upto || s.o.AcceptLoss)
-	}
-	hasNews := len(s.index.partitions(isNews)) > 0
-	if len(s.index.partitions(isIncomplete)) > 0 { // a process that was killed after a reindex may have had news
+	incomplete := s.index.partitions(func(l *partitionLog) bool { return l.isIncomplete })
+	if len(incomplete) > 0 {
 		if err := s.save(); err != nil {
 			return err
 		}
-	} else if c.dump.exists() {
+	}
+	if c.dump.exists() && s.dumpHasRowsOf(incomplete) {
 		return nil
 	}
 	switch ok, err := c.renewDump(); {
-	case ok || err != nil || !c.dump.exists() || !hasNews:
+	case ok || err != nil || !c.dump.exists():
 		return err
 	case c.isIndexDamaged:
 		return fmt.Errorf("%s: %w", s.adviseReindex(), ErrDamaged)

@@ -242,10 +242,16 @@ func TestRecordFilesAreDeleted(t *testing.T) {
 }
 
 // withoutNewestFile returns a disk on which partition 4 has six entries, of which the file with the last three is gone.
-func withoutNewestFile(t *testing.T) *vfs.MemFS {
+// With isDumpNew the dump has all that came before that file, and otherwise nothing.
+func withoutNewestFile(t *testing.T, isDumpNew bool) *vfs.MemFS {
 	fs := vfs.NewMem()
 	for _, last := range []consensus.Index{3, 6} {
 		s := open(t, roomy(fs))
+		if isDumpNew {
+			if ok, err := s.cleaner.renewDump(); !ok {
+				t.Fatal(err)
+			}
+		}
 		writeBatches(t, s, 4, last-2, last, 1000)
 		s.Close()
 	}
@@ -257,7 +263,7 @@ func withoutNewestFile(t *testing.T) *vfs.MemFS {
 
 // Where an operator goes on without the newest file, no partition passes for whole.
 func TestReindexWithoutTheNewestFile(t *testing.T) {
-	o := roomy(withoutNewestFile(t))
+	o := roomy(withoutNewestFile(t, false))
 	for _, accept := range []bool{true, false} { // the second time from the new dump
 		o.Reindex, o.AcceptLoss = true, accept
 		s := open(t, o)
@@ -268,7 +274,25 @@ func TestReindexWithoutTheNewestFile(t *testing.T) {
 
 // A process that is killed between the two renames of a reindex leaves the new index, which knows of the loss.
 func TestReindexIsKilledBetweenItsRenames(t *testing.T) {
-	fs := withoutNewestFile(t)
+	o := roomy(killedInReindex(t, false))
+	for _, o.Reindex = range []bool{false, true} { // the dump has to know of it, too
+		s := open(t, o)
+		expectLog(t, s, 4, 3, true)
+		s.Close()
+	}
+}
+
+// Where there is no room to renew it then, the dump goes: an index that is made of it would pass for whole.
+func TestDumpThatMissesALossIsDeleted(t *testing.T) {
+	s := open(t, roomy(newSmallDisk(killedInReindex(t, true), 64<<20, 500<<10)))
+	if s.Close(); s.has(DumpFile) {
+		t.Error("the dump is still there")
+	}
+}
+
+// killedInReindex returns a disk without its newest file, on which a reindex was killed between its two renames.
+func killedInReindex(t *testing.T, isDumpNew bool) *vfs.MemFS {
+	fs := withoutNewestFile(t, isDumpNew)
 	killed := errors.New("killed")
 	o := roomy(errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpRename && op.Path == "data/"+newIndexDir {
@@ -280,12 +304,7 @@ func TestReindexIsKilledBetweenItsRenames(t *testing.T) {
 	if _, err := Open(o); !errors.Is(err, killed) {
 		t.Fatal(err)
 	}
-	o = roomy(fs)
-	for _, o.Reindex = range []bool{false, true} { // the dump has to know of it, too
-		s := open(t, o)
-		expectLog(t, s, 4, 3, true)
-		s.Close()
-	}
+	return fs
 }
 
 // Pebble takes damage in its own log for a torn tail, and opens as it was earlier. A replay from there would miss the
@@ -336,7 +355,7 @@ func TestDamagedDumpIsRenewed(t *testing.T) {
 
 // A loss that the dump has long known of is no reason to delete it on a full disk, nor to refuse a damaged row.
 func TestStartWithAnOldLoss(t *testing.T) {
-	fs := withoutNewestFile(t)
+	fs := withoutNewestFile(t, false)
 	o := roomy(fs)
 	o.Reindex, o.AcceptLoss = true, true
 	s := open(t, o)
