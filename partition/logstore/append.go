@@ -40,6 +40,7 @@ func (r *request) bytes() (n int) {
 // A group is the requests that go to the disk together. The frames of each are those that were written for it.
 type group struct {
 	requests []request
+	bytes    int                // about how much the partitions' writes take
 	end      recordlog.Position // after its last frame
 	err      error
 }
@@ -143,8 +144,10 @@ func (s *Store) writeGroups() {
 		if g.err = s.Err(); g.err == nil { // a store that is dead writes nothing more
 			g.err = s.dieOf(s.write(g, hards))
 		}
-		if s.flying.Add(1) == 1 && s.queue.empty() {
-			s.finish(g) // nobody to overlap with: one goroutine less to wake
+		// A small group gains less by overlapping with the next one than a second goroutine costs. What comes during
+		// its sync then makes one larger group.
+		if s.flying.Add(1) == 1 && (g.bytes < smallGroupBytes || s.queue.empty()) {
+			s.finish(g)
 			continue
 		}
 		s.syncs <- g
@@ -152,7 +155,7 @@ func (s *Store) writeGroups() {
 }
 
 func (s *Store) write(g *group, hards framer) (err error) {
-	frames, bytes, late := make([]recordlog.Frame, 0, len(g.requests)), 0, 0
+	frames, late := make([]recordlog.Frame, 0, len(g.requests)), 0
 	for i := range g.requests {
 		r, first := &g.requests[i], len(frames)
 		if r.seals {
@@ -168,18 +171,18 @@ func (s *Store) write(g *group, hards framer) (err error) {
 			return err
 		}
 		n := r.bytes()
-		if bytes += n; r.write != nil && r.write.ReadLate {
+		if g.bytes += n; r.write != nil && r.write.ReadLate {
 			late += n
 		}
 	}
 	if g.end, err = s.writer.Flush(); len(frames) == 0 {
 		return err
 	}
-	s.room.wrote(bytes)
-	s.noteSmall(bytes)
-	s.noteLate(bytes, late)
+	s.room.wrote(g.bytes)
+	s.noteSmall(g.bytes)
+	s.noteLate(g.bytes, late)
 	if s.o.OnGroup != nil {
-		s.o.OnGroup(len(g.requests), bytes)
+		s.o.OnGroup(len(g.requests), g.bytes)
 	}
 	return err
 }
