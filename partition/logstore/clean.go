@@ -55,10 +55,8 @@ type cleaner struct {
 	copiers  map[int]*recordlog.Writer
 	moves    []recordlog.Frame // of runs that are copied, and not yet moved in the index
 	buffer   []byte
-	// See pace: how much the present step has copied, since when, and where the log ended at the last rest.
-	unpaced        int64
-	stepBegan      time.Time
-	stepApplied    recordlog.Position
+	step     step
+
 	dump           dump
 	isIndexDamaged bool                        // so that no dump can be made of it
 	damaged        map[recordlog.Position]bool // files that can't be emptied
@@ -209,9 +207,8 @@ func (c *cleaner) survey() error {
 	if err := s.index.sweep(); err != nil {
 		return err
 	}
-	before := s.index.liveBytes()
-	wasDropped, err := s.index.count()
-	if !wasDropped || err != nil {
+	before, err := s.index.count()
+	if before == nil || err != nil {
 		return err
 	}
 	after := s.index.liveBytes()
@@ -307,5 +304,7 @@ func (c *cleaner) free(ctx context.Context, v usage) error {
 	s.index.awaitViews()
 	delete(c.damaged, v.Base)
 	delete(c.dueAfterDrop, v.Base)
-	return s.records.Free(v.File, !s.room.isFull()) // a spare would give no room for the next copies
+	c.beginStep()
+	keep := !s.room.isFull() // a spare would give no room for the next copies
+	return s.records.Free(v.File, keep, func(bytes int64) { c.rest(ctx, bytes) })
 }

@@ -78,16 +78,26 @@ func diskUse(t *testing.T, s *Store) (bytes int64, spares int) {
 	return bytes, spares
 }
 
-// generationsOf returns the highest generation in which an entry of a partition lies.
-func generationsOf(t *testing.T, s *Store, p kafka.PartitionNumber) (highest int) {
+// positionsOf returns where the entries of a partition lie.
+func positionsOf(t *testing.T, s *Store, p kafka.PartitionNumber) map[consensus.Index]recordlog.Position {
 	t.Helper()
+	positions := map[consensus.Index]recordlog.Position{}
 	err := s.view(p, func(v *view) {
-		for _, at := range v.from(v.snapshot + 1) {
-			highest = max(highest, at.Position.Generation())
+		for i, at := range v.from(v.snapshot + 1) {
+			positions[i] = at.Position
 		}
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+	return positions
+}
+
+// generationsOf returns the highest generation in which an entry of a partition lies.
+func generationsOf(t *testing.T, s *Store, p kafka.PartitionNumber) (highest int) {
+	t.Helper()
+	for _, at := range positionsOf(t, s, p) {
+		highest = max(highest, at.Generation())
 	}
 	return highest
 }
@@ -104,16 +114,11 @@ func (c *copyCounter) look(t *testing.T, s *Store, p kafka.PartitionNumber) (mos
 	if c.at == nil {
 		c.at, c.copies = map[consensus.Index]recordlog.Position{}, map[consensus.Index]int{}
 	}
-	err := s.view(p, func(v *view) {
-		for i, at := range v.from(v.snapshot + 1) {
-			if was := c.at[i]; was != at.Position && at.Position.Generation() > 0 {
-				c.copies[i]++
-			}
-			c.at[i], most = at.Position, max(most, c.copies[i])
+	for i, at := range positionsOf(t, s, p) {
+		if c.at[i] != at && at.Generation() > 0 {
+			c.copies[i]++
 		}
-	})
-	if err != nil {
-		t.Fatal(err)
+		c.at[i], most = at, max(most, c.copies[i])
 	}
 	return most
 }
@@ -406,21 +411,34 @@ func TestSlowReaderHoldsUpOnlyTheCleaner(t *testing.T) {
 	})
 }
 
-// After each step the cleaner rests for as long as that took, where partitions were written to meanwhile.
+// After each step the cleaner rests, where partitions were written to meanwhile and it is well ahead of them.
 func TestCleanerRestsBesideWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, small(vfs.NewMem()))
 		defer s.Close()
 		for i, step := range []struct {
-			copied    int64
-			isWritten bool
-			rest      time.Duration
-		}{{paceBytes, true, time.Second}, {paceBytes, false, 0}, {paceBytes - 1, true, 0}} {
-			if step.isWritten {
-				write(t, s, partition.Write{Partition: 1, Snapshot: &partition.Snapshot{Index: consensus.Index(i + 1)}})
+			copied  int64
+			written int
+			isFull  bool
+			rest    time.Duration
+		}{
+			{copyStepBytes, 1000, false, restTimes * time.Second},
+			{copyStepBytes, 0, false, 0},
+			{copyStepBytes, copyStepBytes / leadTimes, false, 0},
+			{copyStepBytes, 1000, true, 0},
+			{copyStepBytes - 1, 1000, false, 0},
+		} {
+			if step.written > 0 {
+				write(t, s, partition.Write{
+					Partition: 1, Snapshot: &partition.Snapshot{Index: consensus.Index(i + 1)},
+					Chunks: [][]byte{make([]byte, step.written)},
+				})
 			}
+			s.room.mu.Lock()
+			s.room.full = step.isFull
+			s.room.mu.Unlock()
 			ended := time.Now()
-			s.cleaner.unpaced, s.cleaner.stepBegan = step.copied, ended.Add(-time.Second)
+			s.cleaner.step.copied, s.cleaner.step.began = step.copied, ended.Add(-time.Second)
 			if err := s.cleaner.pace(t.Context()); err != nil || time.Since(ended) != step.rest {
 				t.Errorf("%+v: it rests for %v: %v", step, time.Since(ended), err)
 			}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
@@ -35,7 +34,7 @@ func (c *cleaner) empty(ctx context.Context, files ...usage) error {
 	slices.SortFunc(all, func(a, b entries) int {
 		return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.first, b.first))
 	})
-	c.stepBegan = time.Now()
+	c.beginStep()
 	for _, e := range all {
 		generation := nextGeneration(e.file.Base.Generation(), c.store.index.endsIn(e.partition, *e.file))
 		err := c.passOver(*e.file, c.copy(e.partition, e.first, e.last, generation))
@@ -56,28 +55,6 @@ func nextGeneration(from int, isEnding bool) int {
 		return 1
 	}
 	return min(from+1, endingGeneration-1)
-}
-
-// paceBytes is how much the cleaner copies before it lets others have the disk.
-const paceBytes = 256 << 10
-
-// pace writes out what was copied, in steps so small that no sync of the log waits long behind one. While partitions
-// are written to, it then rests for as long as the step took, unless the disk is full.
-func (c *cleaner) pace(ctx context.Context) error {
-	if c.unpaced < paceBytes {
-		return nil
-	}
-	for _, w := range c.copiers {
-		if err := w.Commit(); err != nil {
-			return err
-		}
-	}
-	if applied := c.store.index.appliedUpto(); applied != c.stepApplied && !c.store.room.isFull() {
-		c.stepApplied = applied
-		pause(ctx, time.Since(c.stepBegan))
-	}
-	c.unpaced, c.stepBegan = 0, time.Now()
-	return nil
 }
 
 // copy writes what a partition still has of some entries, no more than a run takes, to a generation. The index points
@@ -112,7 +89,7 @@ func (c *cleaner) put(frames []recordlog.Frame, was recordlog.Position, generati
 	for i := range frames {
 		r.entries = append(r.entries, locate(&frames[i]))
 	}
-	c.unpaced += r.bytes()
+	c.step.copied += r.bytes()
 	c.store.counters.copiedBytes.Add(r.bytes())
 	c.moves = append(c.moves, recordlog.Frame{
 		Kind: recordlog.Moved, Partition: r.partition, Index: uint64(r.last()), Commit: uint64(was), Data: r.encode(),

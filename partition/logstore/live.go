@@ -56,18 +56,17 @@ func (x *index) sweepSome(b *pebble.Batch, p kafka.PartitionNumber) (more bool, 
 	return upto < l.snapshot, nil
 }
 
-// count adds up the live bytes of all files where they are not known, and tells whether that was so. Writes go on
-// meanwhile: what they change is added to what the rows had when the count began.
-func (x *index) count() (wasUncounted bool, err error) {
+// count adds up the live bytes of all files where they are not known, and returns what they were taken to be before;
+// nil where they were known. Writes go on meanwhile: what they change is added to what the rows had at the beginning.
+func (x *index) count() (before map[recordlog.Position]int64, err error) {
 	x.mu.Lock()
 	if !x.isUncounted {
 		x.mu.Unlock()
-		return false, nil
+		return nil, nil
 	}
 	rows := x.db.NewSnapshot()
 	defer rows.Close()
-	x.isUncounted = false
-	clear(x.live)
+	before, x.live, x.isUncounted = x.live, map[recordlog.Position]int64{}, false
 	x.mu.Unlock()
 
 	counted := map[recordlog.Position]int64{}
@@ -82,7 +81,7 @@ func (x *index) count() (wasUncounted bool, err error) {
 		x.live[file] += bytes
 	}
 	x.isUncounted = x.isUncounted || err != nil
-	return true, err
+	return before, err
 }
 
 // liveBytes returns how much is needed of each file, by its base. After a drop that may be too much.

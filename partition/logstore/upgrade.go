@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/go-kit/log/level"
@@ -122,7 +121,7 @@ func (c *cleaner) moveOld(ctx context.Context) error {
 		return nil
 	}
 	var damage error
-	c.stepBegan = time.Now()
+	c.beginStep()
 	bytes := filesAtOnce * c.store.room.file
 	moving := c.store.index.partitions((*partitionLog).hasOld)
 	for _, p := range moving {

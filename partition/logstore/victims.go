@@ -21,13 +21,13 @@ func (u usage) waste() int64 { return u.Bytes - u.live }
 
 func (u usage) wasteShare() float64 { return shareOf(u.File, u.waste()) }
 
-// worth orders files by what cleaning gains. One whose entries are about to end would soon be free without a copy, and
-// comes last, unless it has a share of waste that is cleaned anyway.
-func (u usage) worth(share float64) float64 {
+// rank is 1 for a file that would soon be free without a copy, since its entries are about to end, and 0 for the
+// others. One with a share of waste that is cleaned anyway is among the others.
+func (u usage) rank(share float64) int {
 	if u.Base.Generation() == endingGeneration && u.wasteShare() < share {
-		return u.wasteShare() - 1
+		return 1
 	}
-	return u.wasteShare()
+	return 0
 }
 
 func shareOf(f recordlog.File, bytes int64) float64 { return float64(bytes) / float64(max(1, f.Bytes)) }
@@ -69,8 +69,9 @@ func chooseVictims(files []usage, isFull bool) (victims []usage, isUrgent bool) 
 		share = wasteWhenFull
 	}
 	isUrgent = isFull || waste*liveOfWaste > live
-	files = slices.SortedStableFunc(slices.Values(files),
-		func(a, b usage) int { return cmp.Compare(b.worth(share), a.worth(share)) })
+	files = slices.SortedStableFunc(slices.Values(files), func(a, b usage) int {
+		return cmp.Or(cmp.Compare(a.rank(share), b.rank(share)), cmp.Compare(b.wasteShare(), a.wasteShare()))
+	})
 	for _, f := range files {
 		// Of a waste that is over its bound some file has more than its share.
 		isWanted := f.isDueAfterDrop || f.wasteShare() >= share ||

@@ -195,15 +195,17 @@ func random() uint32 {
 	return binary.LittleEndian.Uint32(b[:])
 }
 
-// Free takes a file out of the log. With keep it may become a spare; otherwise it is deleted. Nobody may read or write
-// it any more. After a crash it may be there again, as it was.
-func (l *Log) Free(f File, keep bool) error {
+// Free takes a file out of the log. With keep it may become a spare. Otherwise it is deleted in steps, and rest is
+// called with the bytes of each. Nobody may read or write it any more. After a crash it may be there again, as it was
+// or shorter.
+func (l *Log) Free(f File, keep bool, rest func(bytes int64)) error {
 	l.mu.Lock()
 	l.files = slices.DeleteFunc(l.files, func(other File) bool { return other.Base == f.Base && other.seed == f.seed })
 	keep = keep && len(l.spares) < sparesMax && !isMuchLess(f.Bytes, l.wantedBytes()) && f.Bytes <= l.o.FileBytes
 	l.mu.Unlock()
 	s := spare{name: spareName(), bytes: f.Bytes}
 	if !keep || l.o.FS.Rename(l.path(f.Name()), l.path(s.name)) != nil { // a full disk may have no room for a name
+		l.shrink(f, rest)
 		if err := l.o.FS.Remove(l.path(f.Name())); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -213,6 +215,25 @@ func (l *Log) Free(f File, keep bool) error {
 	defer l.mu.Unlock()
 	l.spares = append(l.spares, s)
 	return nil
+}
+
+// deleteStepBytes is how much of a file is given back at once. A file system that discards what is freed keeps the disk
+// busy meanwhile: a whole file held up the log's syncs for 8 to 14 ms.
+const deleteStepBytes = 2 << 20
+
+// shrink truncates a file step by step, as far as the system lets it.
+func (l *Log) shrink(f File, rest func(bytes int64)) {
+	if f.Bytes <= deleteStepBytes {
+		return
+	}
+	open, err := l.o.FS.OpenReadWrite(l.path(f.Name()), vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return
+	}
+	defer open.Close()
+	for left := f.Bytes - deleteStepBytes; left > 0 && truncate(open, left) == nil; left -= deleteStepBytes {
+		rest(deleteStepBytes)
+	}
 }
 
 // isMuchLess tells whether more than a 16th is missing.

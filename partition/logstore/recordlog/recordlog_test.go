@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -242,7 +243,7 @@ func TestReuse(t *testing.T) {
 	}
 	commit(t, w, frame(2, 30_000))
 	for _, f := range l.Files(0)[:3] {
-		check(t, l.Free(f, true))
+		check(t, l.Free(f, true, nil))
 	}
 	if names, _ := fs.List(""); len(names) != 3 || len(l.spares) != 2 {
 		t.Fatalf("%v, of which %d are spares", names, len(l.spares))
@@ -253,6 +254,29 @@ func TestReuse(t *testing.T) {
 	end, err := l.Scan(newest.Base, 0, func([]Frame) error { frames++; return nil }, nil)
 	if err != nil || frames != 1 || end != newest.Base+blockBytes || newest.Bytes <= blockBytes {
 		t.Errorf("%d frames in %+v, up to %d: %v", frames, newest, end, err)
+	}
+}
+
+// A file that is not kept is given back step by step, with a rest after each.
+func TestFreeInSteps(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("skipped: files are only truncated on Linux")
+	}
+	dir := t.TempDir()
+	l := open(t, vfs.Default, dir)
+	w, _ := resume(t, l)
+	commit(t, w, frame(1, 3*deleteStepBytes))
+	check(t, w.Close())
+	f := l.Files(0)[0]
+	left := f.Bytes
+	check(t, l.Free(f, false, func(bytes int64) {
+		left -= bytes
+		if info, err := os.Stat(filepath.Join(dir, f.Name())); err != nil || info.Size() != left {
+			t.Errorf("the file is not left with %d bytes: %v, %v", left, info, err)
+		}
+	}))
+	if names, _ := os.ReadDir(dir); len(names) > 0 || left > deleteStepBytes {
+		t.Errorf("%d bytes were deleted at once, and %v is left", left, names)
 	}
 }
 
