@@ -128,7 +128,7 @@ func (p *Partition) append(now time.Time, b record.Batch, acks kafka.Acks, who T
 		b.StampLogAppendTime(p.appendMax)
 	}
 	b.Stamp(p.logEnd, kafka.LeaderEpoch(p.replica.Term()))
-	switch err := p.propose(p.tail.pack(b)); { // refused, it uses no offset
+	switch err := p.propose(p.tail.toSlab(b)); { // refused, it uses no offset
 	case errors.Is(err, consensus.ErrTransferring):
 		return err
 	case err != nil:

@@ -44,7 +44,7 @@ type tail struct {
 	indexes []consensus.Index
 	added   []int64 // when, in nanoseconds since 1970
 	bytes   int64
-	block   []byte // to which small batches are copied; see pack
+	slab    []byte // to which small batches are copied; see toSlab
 	// fetched is the offset behind the furthest batch that was read from here. overflows says that the batch which a
 	// leader last dropped for want of room lay beyond that: whoever reads it will do so from the store.
 	fetched   kafka.Offset
@@ -70,28 +70,25 @@ func (t *tail) add(now time.Time, index consensus.Index, b record.Batch, leads b
 	t.overflows = t.overflows && leads
 }
 
-// A block takes at least 16 batches, and its tail has at least 16 times its size. So little of the blocks is unused.
+// A slab takes at least 16 batches, and a tail has slabs only where it is as long as 16 of them. So little is unused.
 const (
-	blockBytes     = 64 << 10
-	packedBytesMax = blockBytes / 16
-	packsFromBytes = 16 * blockBytes
+	slabBytes         = 64 << 10
+	slabBatchBytesMax = slabBytes / 16
+	slabTailBytesMin  = 16 * slabBytes
 )
 
-// pack returns what is to be proposed for a batch: a copy in a block where it is small and the tail is long, and else
-// the batch itself. The garbage collector then has few objects to mark, during which writes are held up.
-func (t *tail) pack(b record.Batch) record.Batch {
-	if t.bytes < packsFromBytes {
-		t.block = nil
-		return b
+// toSlab returns what a leader is to propose for a batch: a copy in a slab where the batch is small and the tail is
+// long, and else the batch itself. The garbage collector holds up writes while it marks, and then has few objects to
+// mark. A follower's tail is shorter, and keeps its batches as they came.
+func (t *tail) toSlab(b record.Batch) record.Batch {
+	if t.bytes < slabTailBytesMin || len(b) > slabBatchBytesMax {
+		return b // the slab stays: a tail may be about that long for good, and would else leave many half empty
 	}
-	if len(b) > packedBytesMax {
-		return b
+	if len(b) > cap(t.slab)-len(t.slab) {
+		t.slab = make([]byte, 0, slabBytes)
 	}
-	if len(b) > cap(t.block)-len(t.block) {
-		t.block = make([]byte, 0, blockBytes)
-	}
-	t.block = append(t.block, b...)
-	return slices.Clip(t.block[len(t.block)-len(b):])
+	t.slab = append(t.slab, b...)
+	return slices.Clip(t.slab[len(t.slab)-len(b):])
 }
 
 // Release gives back what the partition has of the node's memory for recent batches, however it has ended. Nothing of
@@ -107,7 +104,7 @@ func (t *tail) drop(n int) {
 	clear(t.batches[:n])
 	t.batches, t.indexes, t.added = t.batches[n:], t.indexes[n:], t.added[n:]
 	if len(t.batches) == 0 {
-		t.batches, t.indexes, t.added, t.block, t.overflows = nil, nil, nil, nil, false
+		t.batches, t.indexes, t.added, t.slab, t.overflows = nil, nil, nil, nil, false
 	}
 }
 

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 	"time"
 
@@ -37,28 +38,49 @@ func TestTailsShareABudget(t *testing.T) {
 	}
 }
 
-// Small batches of a long tail share blocks, and none of them can grow into the next.
-func TestSmallBatchesArePacked(t *testing.T) {
+// Small batches of a long tail share slabs, and none of them can grow into the next.
+func TestSlabs(t *testing.T) {
 	for _, c := range []struct {
 		tail, batch int
-		isPacked    bool
+		isCopied    bool
 	}{
-		{packsFromBytes, packedBytesMax, true}, {packsFromBytes, 1000, true},
-		{packsFromBytes, packedBytesMax + 1, false}, {packsFromBytes - 1, 1000, false},
+		{slabTailBytesMin, slabBatchBytesMax, true}, {slabTailBytesMin, 1000, true},
+		{slabTailBytesMin, slabBatchBytesMax + 1, false}, {slabTailBytesMin - 1, 1000, false},
 	} {
 		kept := tail{bytes: int64(c.tail)}
-		var packed []record.Batch
+		var proposed []record.Batch
 		for i := range 200 {
 			b := bytes.Repeat([]byte{byte(i)}, c.batch)
-			if packed = append(packed, kept.pack(b)); (&packed[i][0] != &b[0]) != c.isPacked {
+			if proposed = append(proposed, kept.toSlab(b)); (&proposed[i][0] != &b[0]) != c.isCopied {
 				t.Fatalf("%+v: batch %d is not so", c, i)
 			}
 		}
-		for i, b := range packed {
-			if !bytes.Equal(b, bytes.Repeat([]byte{byte(i)}, c.batch)) || c.isPacked && cap(b) > len(b) {
+		for i, b := range proposed {
+			if !bytes.Equal(b, bytes.Repeat([]byte{byte(i)}, c.batch)) || c.isCopied && cap(b) > len(b) {
 				t.Errorf("%+v: batch %d has changed, or has room for %d bytes", c, i, cap(b))
 			}
 		}
+	}
+}
+
+// A leader proposes small batches in a slab, with their offsets. It goes on with that slab after its tail was shorter.
+func TestAppendsShareASlab(t *testing.T) {
+	c := newCluster(t, 1, 1)
+	h := c.node(1)
+	h.p.Campaign()
+	c.settle()
+	kept := &h.p.tail
+	kept.budget = NewTails(1 << 30)
+	for _, size := range []int{slabTailBytesMin, 100, 100} {
+		h.append(t, size)
+		c.settle()
+	}
+	if !bytes.Equal(kept.slab, slices.Concat(kept.batches[1:]...)) || kept.batches[2].BaseOffset() != 2 {
+		t.Errorf("the slab has %d bytes, and the last batch offset %d", len(kept.slab), kept.batches[2].BaseOffset())
+	}
+	kept.drop(1)
+	if kept.toSlab(make(record.Batch, 100)); kept.slab == nil {
+		t.Error("a short tail gives up its slab")
 	}
 }
 
