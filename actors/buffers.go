@@ -13,14 +13,14 @@ const (
 
 var buffers [bufferShiftMax + 1]sync.Pool // of *[]byte
 
-func bufferBytes(shift int) int { return 5 << shift / 4 }
+func bytesOfShift(shift int) int { return 5 << shift / 4 }
 
-// BufferBytes is the capacity of what TakeBuffer returns for n bytes.
+// BufferBytes is the capacity of what TakeBuffer returns for n bytes; 0 where that is nil.
 func BufferBytes(n int) int {
 	if n < 1<<bufferShiftMin || n > 1<<bufferShiftMax {
 		return 0
 	}
-	return bufferBytes(bits.Len(uint(n - 1)))
+	return bytesOfShift(bits.Len(uint(n - 1)))
 }
 
 // TakeBuffer returns an empty slice with room for at least n bytes, whose memory may hold anything. It is nil where n
@@ -34,14 +34,14 @@ func TakeBuffer(n int) []byte {
 	if b, ok := buffers[shift].Get().(*[]byte); ok {
 		return (*b)[:0]
 	}
-	return make([]byte, 0, bufferBytes(shift))
+	return make([]byte, 0, bytesOfShift(shift))
 }
 
 // GiveBuffer hands back what TakeBuffer has returned, once nobody refers to its bytes. Nobody has to: a buffer that is
 // not given back is garbage like any other.
 func GiveBuffer(b []byte) {
 	shift := bits.Len(uint(cap(b))) - 1
-	if bufferShiftMin <= shift && shift <= bufferShiftMax && cap(b) == bufferBytes(shift) {
+	if bufferShiftMin <= shift && shift <= bufferShiftMax && cap(b) == bytesOfShift(shift) {
 		buffers[shift].Put(&b)
 	}
 }

@@ -19,8 +19,8 @@
 // packages above: for a node it stands in actors/cluster.
 //
 // What is read from the store for a client lies in a pooled buffer (TakeBuffer). It travels as partition.Fetched.Buffer
-// and api.Request.Buffers, and the connection's writer gives it back. So does the frame of a produce request whose
-// batches are copied out of it, which the connection's reader gives back. The pool is the process's, not a System's.
+// and api.Request.Buffers, and the connection's writer gives it back. The frame of a produce request may lie in one
+// too, which the connection's reader gives back. The pool is the process's, not a System's.
 //
 // Time is measured by the node's own clock. Its date is another matter: a machine may have started with one that is
 // years off. Clocks compares it with what the peers' clocks say, so that what is deleted when it is old does not go by

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/actors"
 	"troupe/partition/record"
 	"troupe/supervisor"
 	"troupe/supervisor/troupetest"
@@ -102,6 +104,31 @@ func TestUnreadAnswersHoldLittleMore(t *testing.T) {
 	}
 }
 
+// Large produce requests that leave nothing in their frames take no new memory for them.
+func TestFramesArePooled(t *testing.T) {
+	const requests = 200
+	q := kmsg.NewPtrProduceRequest()
+	q.Version, q.Acks = 7, -1
+	none := kmsg.ProduceRequestTopicPartition{Records: make([]byte, 250_000)} // no batch, so that nothing is copied
+	q.Topics = []kmsg.ProduceRequestTopic{{Topic: "orders", Partitions: []kmsg.ProduceRequestTopicPartition{none}}}
+	frame := kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)
+	c := connect(t, troupetest.Start(t))
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range requests {
+		var length int32
+		_, _ = c.Write(frame)
+		if err := binary.Read(c, binary.BigEndian, &length); err != nil {
+			t.Fatal(err)
+		}
+		_, _ = io.CopyN(io.Discard, c, int64(length))
+	}
+	// The race detector has pools drop a quarter of what they are given.
+	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc >= uint64(requests*len(frame)) {
+		t.Errorf("%d requests of %d bytes took %d", requests, len(frame), after.TotalAlloc-before.TotalAlloc)
+	}
+}
+
 // Requests for two partitions at once are read into pooled buffers. Every batch stays as it was sent while later
 // requests use these, also one that is nearly all of its request.
 func TestBatchesOutliveTheirFrames(t *testing.T) {
@@ -114,7 +141,9 @@ func TestBatchesOutliveTheirFrames(t *testing.T) {
 	publish(t, client(t, n, byHand()), "orders", 2, 0, 2) // both partitions are led now
 	valueOf := func(partition int32, offset int64) []byte {
 		size := half
-		if offset%3 == 0 {
+		if offset == 1 {
+			size = 1000 + 4*half*int(partition)
+		} else if offset%3 == 0 {
 			size += (2*int(partition) - 1) * (half - 1000)
 		}
 		return bytes.Repeat([]byte{byte(2*offset) + byte(partition)}, size)
@@ -134,7 +163,12 @@ func TestBatchesOutliveTheirFrames(t *testing.T) {
 			q.Topics[0].Partitions = append(q.Topics[0].Partitions,
 				kmsg.ProduceRequestTopicPartition{Partition: p, Records: b})
 		}
-		if _, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)); err != nil {
+		frame := kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)
+		if offset == 1 { // a frame that is kept, and has the size of the others' buffers
+			padding := strings.Repeat("x", actors.BufferBytes(2*half)-len(frame[4:]))
+			frame = kmsg.NewRequestFormatter(kmsg.FormatterClientID(padding)).AppendRequest(nil, q, 1)
+		}
+		if _, err := conn.Write(frame); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -22,8 +22,8 @@ type Decoder struct {
 	// limits are those of topics that were produced to, as long as the image stays the same; those that don't exist
 	// share one.
 	limits map[string]record.Limits
-	// wasSplit says that no batch of the last produce request was half of it.
-	wasSplit bool
+	// copiesNext says that each batch of the last produce request was less than half of it; see WillCopy.
+	copiesNext bool
 }
 
 // NewDecoder returns a decoder.
@@ -99,11 +99,11 @@ func (d *Decoder) Open(frame []byte, received time.Time) (*Request, error) {
 	return r, nil
 }
 
-// WillCopy tells whether Decode is going to copy everything out of the next frame, which begins with some bytes. Such a
+// WillCopy tells, by the first bytes of the next frame, whether Decode is going to copy everything out of it. Such a
 // frame may lie in a pooled buffer. That is so for a produce request after one whose batches had to be copied anyway:
-// a client that writes to several partitions at once goes on doing so.
+// a client that writes to many partitions at once goes on doing so.
 func (d *Decoder) WillCopy(first []byte) bool {
-	return d.wasSplit && len(first) >= 2 && kmsg.Key(binary.BigEndian.Uint16(first)) == kmsg.Produce
+	return d.copiesNext && len(first) >= 2 && kmsg.Key(binary.BigEndian.Uint16(first)) == kmsg.Produce
 }
 
 // Decode parses the body of a request that was opened, and checks its records. An error is a reason to close the
@@ -178,17 +178,18 @@ func (d *Decoder) validate(r *Request, p *kmsg.ProduceRequest) {
 }
 
 // copyOut copies the batches out of their frame: each will be in memory for long, and would keep all of the frame
-// there. One that is half of the frame stays in it, unless WillCopy has promised otherwise.
+// there. One that is at least half of the frame stays in it, unless WillCopy has promised otherwise.
 func (d *Decoder) copyOut(r *Request, p *kmsg.ProduceRequest) {
 	isLarge := func(b checkedBatch) bool { return 2*len(b.batch) >= r.Size }
-	isSplit := !slices.ContainsFunc(r.batches, isLarge)
-	r.IsCopied, d.wasSplit = isSplit || d.wasSplit, isSplit
+	hasLarge := slices.ContainsFunc(r.batches, isLarge)
+	r.IsCopied = d.copiesNext || !hasLarge
+	d.copiesNext = !hasLarge
 	for i, b := range r.batches {
 		if r.IsCopied || !isLarge(b) {
 			r.batches[i].batch = slices.Clone(b.batch)
 		}
 	}
-	p.UnknownTags = kmsg.Tags{}
+	p.UnknownTags = kmsg.Tags{} // tags and records point into the frame
 	for i := range p.Topics {
 		t := &p.Topics[i]
 		t.UnknownTags = kmsg.Tags{}

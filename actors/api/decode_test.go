@@ -165,6 +165,9 @@ func TestBatchesLeaveTheirFrame(t *testing.T) {
 		if err := d.Decode(r); err != nil {
 			t.Fatal(err)
 		}
+		if body := r.Body.(*kmsg.ProduceRequest); body.Topics[0].Partitions[0].Records != nil {
+			t.Errorf("request %d keeps its frame", i)
+		}
 		clear(frame) // what lies in it is gone
 		if got := r.batches[0]; got.err != nil || !bytes.Equal(got.batch, small) {
 			t.Errorf("request %d: the small batch lies in the frame: %x, %v", i, got.batch, got.err)

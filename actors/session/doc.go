@@ -40,11 +40,10 @@
 // all. With a stalled request go those that have waited as long for finishing credits. A connection that holds next to
 // nothing of the answers' memory is left alone.
 //
-// A produce request for several partitions is read into a pooled buffer, since its batches are copied out anyway
-// (api.Decoder.WillCopy). That saves a twelfth of the CPU at full speed. A frame that is mostly one batch becomes that
-// batch, and is the garbage collector's. To copy it out of a pooled buffer cost more than a new buffer. To pool the
-// batch itself would save an eighth at most, and tail, raft, links and fetches would all have to count references: one
-// wrong count would change records that are acknowledged.
+// The batches of a request for many partitions are copied out of it. Such requests of 64 KiB to 2 MiB are read into
+// pooled buffers (api.Decoder.WillCopy), which saves a twelfth of the CPU at full speed. A frame that is mostly one
+// batch becomes that batch, and is not pooled. That would save an eighth at most, and tail, raft, links and fetches
+// would all have to count references: one wrong count would change records that are acknowledged.
 //
 // A frame that can't be understood ends the connection with one line in the log that says why, and so does a client
 // that shuts down its side: what came before is answered first. A panic while a request is served, or read, ends that
