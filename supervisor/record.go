@@ -23,7 +23,7 @@
 //	actors/session     » conn.writeAll          writes the answers whose turn it is
 //
 // The files are those of partition/logstore/recordlog: Writer.Append, Flush and Sync on the way in, Log.Read on the way
-// out. Where no other write waits, Store.finish runs in the goroutine of Store.writeGroups.
+// out. Store.finish may run in the goroutine of Store.writeGroups.
 //
 // On a follower the entry comes to replica.handle as a messages.Step, and takes the same way from Partition.Ready to
 // replica.written. Then its answer goes to the leader, as a Step too: with it raft may have the majority.

@@ -13,6 +13,8 @@ import (
 const (
 	groupsInFlight = 4
 	groupBytesMax  = 4 << 20
+	// smallGroupBytes is the size below which a group costs its write and its sync, more than its bytes.
+	smallGroupBytes = 64 << 10
 )
 
 // A request is one write to the record log: a partition's, or frames of the store's own. It may be empty.
@@ -191,10 +193,9 @@ func (s *Store) write(g *group, hards framer) (err error) {
 // its next file is filled with zeros: three times as fast as they come, since files double in size, but at most with
 // 15 MB/s. Large groups would only have their bytes written twice.
 const (
-	smallGroupBytes = 64 << 10
-	fillAfterBytes  = 128 << 10
-	fillBytes       = 3 * fillAfterBytes
-	fillPause       = 25 * time.Millisecond
+	fillAfterBytes = 128 << 10
+	fillBytes      = 3 * fillAfterBytes
+	fillPause      = 25 * time.Millisecond
 )
 
 // noteSmall is told of each group that is written.

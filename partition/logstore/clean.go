@@ -137,7 +137,7 @@ func (s *Store) withCleaner(do func(*cleaner) error) error {
 	return do(&s.cleaner)
 }
 
-// settle deals with the error of a step. Copies that the index does not know are waste, and their files are closed.
+// settle deals with an error of the cleaner. Copies that the index does not know are waste, and their files are closed.
 func (c *cleaner) settle(err error) error {
 	if err == nil {
 		return nil
@@ -207,7 +207,7 @@ func (c *cleaner) survey() error {
 	if err := s.index.sweep(); err != nil {
 		return err
 	}
-	before, err := s.index.count()
+	before, err := s.index.recount()
 	if before == nil || err != nil {
 		return err
 	}
@@ -306,5 +306,8 @@ func (c *cleaner) free(ctx context.Context, v usage) error {
 	delete(c.dueAfterDrop, v.Base)
 	c.beginStep()
 	keep := !s.room.isFull() // a spare would give no room for the next copies
-	return s.records.Free(v.File, keep, func(bytes int64) { c.rest(ctx, bytes) })
+	return s.records.Free(v.File, keep, func(bytes int64) {
+		c.step.bytes += bytes
+		_ = c.pace(ctx) // all copies are durable
+	})
 }

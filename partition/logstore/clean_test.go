@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -411,39 +412,81 @@ func TestSlowReaderHoldsUpOnlyTheCleaner(t *testing.T) {
 	})
 }
 
-// After each step the cleaner rests, where partitions were written to meanwhile and it is well ahead of them.
+// The cleaner rests where partitions are written to, once it is well ahead of them. Until then it syncs nothing.
 func TestCleanerRestsBesideWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, small(vfs.NewMem()))
 		defer s.Close()
+		c := &s.cleaner
+		c.copiers[1] = s.records.Copier(1)
 		for i, step := range []struct {
-			copied  int64
-			written int
-			isFull  bool
-			rest    time.Duration
+			bytes      int64
+			written    int
+			isFull     bool
+			took, rest time.Duration
 		}{
-			{copyStepBytes, 1000, false, restTimes * time.Second},
-			{copyStepBytes, 0, false, 0},
-			{copyStepBytes, copyStepBytes / leadTimes, false, 0},
-			{copyStepBytes, 1000, true, 0},
-			{copyStepBytes - 1, 1000, false, 0},
+			{stepBytesMin, 1000, false, time.Millisecond, restTimes * time.Millisecond},
+			{stepBytesMin, 1000, false, time.Minute, restMax},
+			{stepBytesMin - 1, 1000, false, time.Millisecond, 0},
+			{stepBytesMin, 0, false, time.Millisecond, 0},
+			{stepBytesMin, 1000, true, time.Millisecond, 0},
+			{stepBytesMin, stepBytesMin / leadTimes, false, time.Millisecond, 0},
+			{2 * stepBytesMin, stepBytesMin / leadTimes, false, time.Millisecond, restTimes * time.Millisecond},
 		} {
+			c.beginStep()
 			if step.written > 0 {
 				write(t, s, partition.Write{
 					Partition: 1, Snapshot: &partition.Snapshot{Index: consensus.Index(i + 1)},
 					Chunks: [][]byte{make([]byte, step.written)},
 				})
 			}
+			if err := c.copiers[1].Append([]recordlog.Frame{{Kind: recordlog.Empty}}); err != nil {
+				t.Fatal(err)
+			}
 			s.room.mu.Lock()
 			s.room.full = step.isFull
 			s.room.mu.Unlock()
+			time.Sleep(step.took)
 			ended := time.Now()
-			s.cleaner.step.copied, s.cleaner.step.began = step.copied, ended.Add(-time.Second)
-			if err := s.cleaner.pace(t.Context()); err != nil || time.Since(ended) != step.rest {
+			c.step.bytes = step.bytes
+			if err := c.pace(t.Context()); err != nil || time.Since(ended) != step.rest {
 				t.Errorf("%+v: it rests for %v: %v", step, time.Since(ended), err)
+			}
+			if isSynced := c.copiers[1].IsSynced(c.copiers[1].End()); isSynced != (step.rest > 0) {
+				t.Errorf("%+v: its copy is synced: %v", step, isSynced)
 			}
 		}
 	})
+}
+
+// A crash while a file is deleted in steps leaves it shorter. Nothing needs it, and the next round deletes it.
+func TestFileThatWasBeingDeleted(t *testing.T) {
+	for _, isReindexed := range []bool{false, true} {
+		o := disks["direct"](t)
+		s := open(t, o)
+		writeBatches(t, s, 1, 1, 300, 1000)
+		first := s.path(recordsDir, s.records.Files(0)[0].Name())
+		was, err := os.ReadFile(first)
+		if err != nil {
+			t.Fatal(err)
+		}
+		letGo(t, s, 1, 200)
+		clean(t, s)
+		if _, err := os.Stat(first); err == nil {
+			t.Fatal("the file was not freed")
+		}
+		if err := errors.Join(s.Close(), os.WriteFile(first, was[:5000], 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		o.Reindex = isReindexed
+		s = open(t, o)
+		clean(t, s)
+		expectBatches(t, s, 1, 201, 300)
+		if _, err := os.Stat(first); err == nil {
+			t.Error("the file stays")
+		}
+		s.Close()
+	}
 }
 
 // A read takes little more memory than it returns, whatever lies between its batches.

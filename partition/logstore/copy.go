@@ -89,11 +89,21 @@ func (c *cleaner) put(frames []recordlog.Frame, was recordlog.Position, generati
 	for i := range frames {
 		r.entries = append(r.entries, locate(&frames[i]))
 	}
-	c.step.copied += r.bytes()
+	c.step.bytes += r.bytes()
 	c.store.counters.copiedBytes.Add(r.bytes())
 	c.moves = append(c.moves, recordlog.Frame{
 		Kind: recordlog.Moved, Partition: r.partition, Index: uint64(r.last()), Commit: uint64(was), Data: r.encode(),
 	})
+	return nil
+}
+
+// commitCopies makes the copies durable.
+func (c *cleaner) commitCopies() error {
+	for _, w := range c.copiers {
+		if err := w.Commit(); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -102,10 +112,8 @@ func (c *cleaner) put(frames []recordlog.Frame, was recordlog.Position, generati
 func (c *cleaner) commitMoves() error {
 	moves := c.moves
 	c.moves = nil
-	for _, w := range c.copiers {
-		if err := w.Commit(); err != nil {
-			return err
-		}
+	if err := c.commitCopies(); err != nil {
+		return err
 	}
 	for some := range slices.Chunk(moves, movedAtOnce) {
 		for i := range some {

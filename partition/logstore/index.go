@@ -32,7 +32,7 @@ type index struct {
 	applied, saved recordlog.Position
 	unsaved        int // entries that were applied since the last save began
 	// live is how many bytes of each file the runs in the rows take. It is exact unless isUncounted, which is set at
-	// the start and by a drop, and cleared by count.
+	// the start and by a drop, and cleared by recount.
 	live        map[recordlog.Position]int64
 	isUncounted bool
 	views       *sync.WaitGroup // that were taken since the last awaitViews

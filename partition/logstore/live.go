@@ -56,9 +56,9 @@ func (x *index) sweepSome(b *pebble.Batch, p kafka.PartitionNumber) (more bool, 
 	return upto < l.snapshot, nil
 }
 
-// count adds up the live bytes of all files where they are not known, and returns what they were taken to be before;
+// recount adds up the live bytes of all files where they are not known, and returns what they were taken to be before;
 // nil where they were known. Writes go on meanwhile: what they change is added to what the rows had at the beginning.
-func (x *index) count() (before map[recordlog.Position]int64, err error) {
+func (x *index) recount() (before map[recordlog.Position]int64, err error) {
 	x.mu.Lock()
 	if !x.isUncounted {
 		x.mu.Unlock()

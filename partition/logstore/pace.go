@@ -8,45 +8,42 @@ import (
 )
 
 const (
-	// copyStepBytes is how much the cleaner copies before it lets others have the disk.
-	copyStepBytes = 256 << 10
-	// restTimes is how many times as long as a step the rest after it is.
-	restTimes = 3
+	// stepBytesMin is how much the cleaner copies or deletes at least, before it lets others have the disk.
+	stepBytesMin = 256 << 10
 	// leadTimes is how many times as fast as the log grows the cleaner has to be, to rest. It may have to copy
 	// liveOfWaste bytes to free one.
 	leadTimes = 2 * liveOfWaste
+	// restTimes is how many times as long as a step the rest after it is, up to restMax: the disk may have stalled.
+	restTimes = 3
+	restMax   = 50 * time.Millisecond
 )
 
-// A step is a piece of the cleaner's work so small that no sync of the log waits long behind it.
+// A step is the cleaner's work between two rests. Beside few writes it is so small that no sync of the log waits long
+// behind it. It goes on where nothing is written, where the cleaner might fall behind the writes, and on a full disk.
 type step struct {
 	began   time.Time
-	copied  int64
-	applied recordlog.Position // where the log ended when the step before was done
+	bytes   int64              // that were copied or deleted
+	applied recordlog.Position // where the log ended before the last rest
 }
 
 // beginStep is called where the cleaner takes up the disk after other work.
-func (c *cleaner) beginStep() { c.step.began = time.Now() }
-
-// pace writes out what was copied and rests, once that is enough for a step.
-func (c *cleaner) pace(ctx context.Context) error {
-	if c.step.copied < copyStepBytes {
-		return nil
-	}
-	for _, w := range c.copiers {
-		if err := w.Commit(); err != nil {
-			return err
-		}
-	}
-	c.rest(ctx, c.step.copied)
-	return nil
+func (c *cleaner) beginStep() {
+	c.step = step{began: time.Now(), applied: c.store.index.appliedUpto()}
 }
 
-// rest ends a step that has copied or deleted so many bytes, and leaves the disk to the writes for a while. It does not
-// where there are none, where the cleaner might fall behind them, and on a full disk.
-func (c *cleaner) rest(ctx context.Context, bytes int64) {
-	applied := c.store.index.appliedUpto()
-	if grown := int64(applied - c.step.applied); grown > 0 && grown*leadTimes <= bytes && !c.store.room.isFull() {
-		pause(ctx, restTimes*time.Since(c.step.began))
+// pace ends the step where that is due: it writes out what was copied, and rests.
+func (c *cleaner) pace(ctx context.Context) error {
+	if c.step.bytes < stepBytesMin {
+		return nil
 	}
+	applied := c.store.index.appliedUpto()
+	if grown := int64(applied - c.step.applied); grown == 0 || grown*leadTimes > c.step.bytes || c.store.room.isFull() {
+		return nil
+	}
+	if err := c.commitCopies(); err != nil {
+		return err
+	}
+	pause(ctx, min(restMax, restTimes*time.Since(c.step.began)))
 	c.step = step{began: time.Now(), applied: applied}
+	return nil
 }

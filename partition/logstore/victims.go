@@ -21,13 +21,10 @@ func (u usage) waste() int64 { return u.Bytes - u.live }
 
 func (u usage) wasteShare() float64 { return shareOf(u.File, u.waste()) }
 
-// rank is 1 for a file that would soon be free without a copy, since its entries are about to end, and 0 for the
-// others. One with a share of waste that is cleaned anyway is among the others.
-func (u usage) rank(share float64) int {
-	if u.Base.Generation() == endingGeneration && u.wasteShare() < share {
-		return 1
-	}
-	return 0
+// canWait tells whether a file would soon be free without a copy, since its entries are about to end, and has less than
+// the share of waste that is cleaned anyway.
+func (u usage) canWait(share float64) bool {
+	return u.Base.Generation() == endingGeneration && u.wasteShare() < share
 }
 
 func shareOf(f recordlog.File, bytes int64) float64 { return float64(bytes) / float64(max(1, f.Bytes)) }
@@ -70,7 +67,13 @@ func chooseVictims(files []usage, isFull bool) (victims []usage, isUrgent bool) 
 	}
 	isUrgent = isFull || waste*liveOfWaste > live
 	files = slices.SortedStableFunc(slices.Values(files), func(a, b usage) int {
-		return cmp.Or(cmp.Compare(a.rank(share), b.rank(share)), cmp.Compare(b.wasteShare(), a.wasteShare()))
+		switch {
+		case a.canWait(share) == b.canWait(share):
+			return cmp.Compare(b.wasteShare(), a.wasteShare())
+		case a.canWait(share):
+			return 1
+		}
+		return -1
 	})
 	for _, f := range files {
 		// Of a waste that is over its bound some file has more than its share.
