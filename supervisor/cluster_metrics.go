@@ -102,7 +102,7 @@ func storeMetrics(stats func() logstore.Stats) []prometheus.Collector {
 			func() float64 { return float64(stats().WasteBytes) }),
 		counter("troupe_log_copied_bytes_total", "Bytes that were copied within the record log, mostly to free files.",
 			func() int64 { return stats().CopiedBytes }),
-		counter("troupe_log_damaged_reads_total", "Reads of the record log that have met a damaged entry.",
+		counter("troupe_log_damaged_reads_total", "Reads of the record log or its index that have met damage.",
 			func() int64 { return stats().DamagedReads }),
 		counter("troupe_log_mends_total", "How often damaged entries were replaced by the copies of another replica.",
 			func() int64 { return stats().Mends }),

@@ -119,12 +119,12 @@ func (s *Store) dumpHasRowsOf(partitions []kafka.PartitionNumber) bool {
 	}
 	_ = s.readBatches(func(repr []byte) error { // what can't be read stays missing
 		for rows := batchrepr.Read(repr); ; {
-			_, key, row, ok, err := rows.Next()
+			_, k, row, ok, err := rows.Next()
 			if !ok {
 				return err
 			}
-			if bytes.Equal(missing[string(key)], row) {
-				delete(missing, string(key))
+			if bytes.Equal(missing[string(k)], row) {
+				delete(missing, string(k))
 			}
 		}
 	})

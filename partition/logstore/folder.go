@@ -76,9 +76,10 @@ func (s *Store) checkNotForeign() error {
 	return nil
 }
 
-// Names in the index's folder: those by which a database of Pebble is known, and those that may be there before Pebble
-// has written one of the first.
+// Names in the index's folder: that of the file which names the manifest, those by which a database of Pebble is known,
+// and those that may be there before Pebble has written one of the first.
 var (
+	ofManifest   = regexp.MustCompile(`^marker\.manifest\.`)
 	ofPebble     = regexp.MustCompile(`^marker\.(manifest|format-version)\.`)
 	beforePebble = regexp.MustCompile(`^(LOCK|MANIFEST-\d+|lost\+found)$`)
 )

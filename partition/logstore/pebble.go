@@ -45,6 +45,7 @@ func (s *Store) indexOptions() *pebble.Options {
 			level.Warn(s.o.Logger).Log("msg", "the store can't write as fast as it is asked to", "reason", i.Reason)
 		},
 		DataCorruption: func(i pebble.DataCorruptionInfo) {
+			s.counters.damagedReads.Add(1)
 			level.Error(s.o.Logger).Log("msg", s.adviseReindex(), "file", i.Path, "err", i.Details)
 		},
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -19,8 +20,14 @@ func (s *Store) recover() error {
 		return err
 	}
 	s.cleaner.dump = s.findDump()
+	// Without its manifest Pebble makes a new database, of what is left in its own log. That would pass for whole.
 	names, _ := s.o.FS.List(s.path(indexDir))
-	if err := s.loadIndex(s.o.Reindex || len(names) == 0 && s.cleaner.dump.exists()); err != nil {
+	isLost := !slices.ContainsFunc(names, ofManifest.MatchString)
+	if isLost && !s.cleaner.dump.exists() && len(s.records.Files(0)) > 0 {
+		return fmt.Errorf("the index of the files in %s is lost, and so is %s: %w",
+			s.path(recordsDir), s.dumpFile(), ErrDamaged)
+	}
+	if err := s.loadIndex(s.o.Reindex || isLost && s.cleaner.dump.exists()); err != nil {
 		return err
 	}
 	// Pebble takes damage in its own log for a torn tail. A replay from where it then is would miss freed files.
@@ -56,13 +63,13 @@ func isOfNoIndex(err error) bool {
 	return isDamage(err) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, pebble.ErrDBNotPristine)
 }
 
-// ensureDump writes a dump where there is none, or one that does not know of a loss. No replay may meet that damage
-// again, from the index or from the dump: it would pass over the partition's writes that are still to come. So such a
-// dump is deleted where it can't be renewed.
+// ensureDump writes a dump where there is none, or where the dump does not know of a loss. No replay may meet that
+// damage again, from the index or from the dump: it would pass over the partition's writes that are still to come. So
+// such a dump is deleted where it can't be renewed.
 func (s *Store) ensureDump() error {
 	c := &s.cleaner
 	incomplete := s.index.partitions(func(l *partitionLog) bool { return l.isIncomplete })
-	if len(incomplete) > 0 {
+	if s.counters.damagedReads.Add(int64(len(incomplete))); len(incomplete) > 0 {
 		if err := s.save(); err != nil {
 			return err
 		}
@@ -186,7 +193,7 @@ func (s *Store) finishReindex() error {
 
 func (s *Store) rebuild(x *index) error {
 	if err := s.loadDump(x.db); err != nil {
-		return fmt.Errorf("%w; a node that starts with the index that is there writes that file anew", err)
+		return fmt.Errorf("%w; a node that still has an index writes that file anew when it starts", err)
 	}
 	if _, err := readIdentity(x.db); err != nil {
 		return err

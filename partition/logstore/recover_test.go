@@ -17,6 +17,7 @@ import (
 
 	"troupe/partition"
 	"troupe/partition/consensus"
+	"troupe/partition/kafka"
 )
 
 // crashed returns a disk that has lost its power after so many batches of 1,000 bytes were written to partition 1.
@@ -138,6 +139,33 @@ func TestLostIndex(t *testing.T) {
 	check(o, id)
 }
 
+// An index without its manifest is lost, though Pebble would open what is left. One that is deleted ends its store.
+func TestIndexIsDeleted(t *testing.T) {
+	fs := vfs.NewMem()
+	s := open(t, small(fs))
+	writeBatches(t, s, 1, 1, 100, 1000)
+	s.Close()
+	s = open(t, small(fs))
+	writeBatches(t, s, 1, 101, 110, 1000)
+	if _, err := s.Mark(); err != nil { // so that Pebble's own log has the identity
+		t.Fatal(err)
+	}
+	s.Close()
+	names, _ := fs.List("data/log")
+	if err := fs.Remove("data/log/" + names[slices.IndexFunc(names, ofManifest.MatchString)]); err != nil {
+		t.Fatal(err)
+	}
+	s = open(t, small(fs))
+	defer s.Close()
+	expectBatches(t, s, 1, 1, 110)
+	if err := fs.RemoveAll("data/log"); err != nil {
+		t.Fatal(err)
+	}
+	if s.findFolder(); s.Err() == nil {
+		t.Error("the store goes on without its index")
+	}
+}
+
 // Where no index can be made, the one that is there stays. Without both the folder is not taken for a new one.
 func TestReindexFails(t *testing.T) {
 	fs, _ := crashed(t, 100)
@@ -253,6 +281,7 @@ func withoutNewestFile(t *testing.T, isDumpNew bool) *vfs.MemFS {
 			}
 		}
 		writeBatches(t, s, 4, last-2, last, 1000)
+		writeBatches(t, s, kafka.MetadataPartition, last-2, last, 1000)
 		s.Close()
 	}
 	if err := fs.Remove(recordFiles(t, fs)[1]); err != nil {
@@ -268,6 +297,9 @@ func TestReindexWithoutTheNewestFile(t *testing.T) {
 		o.Reindex, o.AcceptLoss = true, accept
 		s := open(t, o)
 		expectLog(t, s, 4, 3, true)
+		if s.Stats().DamagedReads == 0 {
+			t.Error("no damage is counted")
+		}
 		s.Close()
 	}
 }

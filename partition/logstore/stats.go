@@ -7,7 +7,7 @@ type Stats struct {
 	// LiveBytes and WasteBytes are those of the files that the cleaner looks after, at the beginning of its last round.
 	LiveBytes, WasteBytes int64
 	CopiedBytes           int64 // by the cleaner, and by Mend
-	DamagedReads          int64 // that have met a damaged entry
+	DamagedReads          int64 // that have met a damaged entry or row; and partitions that began incomplete
 	Mends                 int64 // calls of Mend that have succeeded
 }
 
