@@ -167,7 +167,7 @@ func (r *Operator) Lost(ctx context.Context) ([]*LostPartition, error) {
 	var mine []*partition.Survey
 	for i, a := range answers {
 		if errors.Is(a.Err, errTooLate) || errors.Is(a.Err, kerr.CoordinatorLoadInProgress) {
-			return nil, fmt.Errorf("this node does not say yet what it has of %v; ask again", held.replicas[i].name)
+			return nil, fmt.Errorf("%w of %v; ask again", errLoading, held.replicas[i].name)
 		}
 		_, led := view.LeaderOf(held.replicas[i].number)
 		if s, ok := a.Value.(*partition.Survey); ok && !led {

@@ -57,6 +57,8 @@ type Recovery struct {
 	LostNodes []int32 `json:"lost_nodes"`
 	// OnlyLost are the partitions that have replicas only on these nodes. They have no leader until a node is back.
 	OnlyLost []string `json:"only_lost"`
+	// Unfinished is why, after the metadata was recovered, no other partition was looked at; empty where they were.
+	Unfinished string `json:"unfinished,omitempty"`
 }
 
 // A RecoveredPartition has records from LogStart to LogEnd, all committed. What only others had is gone.
@@ -78,6 +80,7 @@ const recoverStepWithin = 15 * time.Second
 
 var (
 	errRecovering = errors.New("a recovery is under way on this node; ask again when it has ended")
+	errLoading    = errors.New("this node does not say yet what it has")
 	errNothing    = errors.New("this node has nothing of it")
 	errGivenUp    = errors.New("another replica went on without this node's, and may have newer records: start its " +
 		"node. Where it is lost for ever, recover the partition by its name, or its topic's")
@@ -147,7 +150,7 @@ func (r *Operator) Recover(ctx context.Context, names []string, all bool) (*Reco
 		}
 		if lost, err = r.lostAfterMetadata(ctx, before); err != nil {
 			// Nodes are given up for ever by now. No error may keep the operator from hearing which.
-			out.fail(m.Partition, fmt.Errorf("it is recovered; run it again for the other partitions: %w", err))
+			out.Unfinished = err.Error()
 			return out, nil
 		}
 		named, _ = Named(lost, names)
@@ -227,7 +230,22 @@ func (r *Operator) lostAfterMetadata(ctx context.Context, before *metadata.Image
 	}) {
 		return nil, errors.New("this node does not lead the metadata yet; look at the node's log")
 	}
-	return r.Lost(ctx)
+	ctx, cancel := r.system.WithTimeout(ctx, recoverStepWithin)
+	defer cancel()
+	for { // replicas that had waited for the metadata are being loaded
+		lost, err := r.Lost(ctx)
+		if !errors.Is(err, errLoading) {
+			return lost, err
+		}
+		if r.pause(ctx); ctx.Err() != nil {
+			return nil, err
+		}
+	}
+}
+
+// pause waits a moment before a replica is asked again.
+func (r *Operator) pause(ctx context.Context) {
+	r.await(ctx, registerPause, func(*topology.View) bool { return false })
 }
 
 // giveUp returns what the metadata's log goes on with behind its uncommitted end: the brokers whose replicas of it, by
@@ -328,7 +346,7 @@ func (r *Operator) awaitSurvivor(ctx context.Context, l *LostPartition) {
 		if s, ok := value.(*partition.Survey); ok && s.RaftID == l.Replica {
 			return
 		}
-		r.await(ctx, registerPause, func(*topology.View) bool { return false })
+		r.pause(ctx)
 	}
 }
 

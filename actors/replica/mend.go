@@ -54,7 +54,7 @@ func (r *replica) mend(d *partition.Damage) {
 	if r.mending != nil || r.givenUp || r.isRenewing || !r.peers.areOthers() && !r.isMetadata() {
 		return
 	}
-	level.Warn(r.o.System.Logger()).Log("msg", "an entry is damaged; the other replicas are asked for it",
+	level.Warn(r.o.System.Logger()).Log("msg", "an entry is damaged; any other replica is asked for it",
 		"partition", r.o.Partition.Name, "err", d)
 	r.mending = &mending{Damage: d, denied: map[kafka.BrokerID]bool{}}
 	r.askOthers(r.mending)

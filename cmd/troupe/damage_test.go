@@ -169,21 +169,29 @@ func TestDamagedMetadataIsMended(t *testing.T) {
 	c.servers[2].awaitLog(ctx, "is mended with", "__cluster_metadata-0")
 }
 
-// The only node whose metadata is damaged waits for an operator, after an orderly end too.
+// The only node whose metadata is damaged waits for an operator, after an orderly end too. The recovery waits for the
+// replicas that are loaded once there is metadata.
 func TestDamagedMetadataOfTheOnlyNode(t *testing.T) {
-	ctx, c, args := oneNode(t)
-	for i := range 4 { // more entries than a recovery writes
-		c.createOn(ctx, fmt.Sprint("later-", i), []int32{1})
+	for name, end := range map[string]func(*process){"stop": func(p *process) { p.stop() }, "kill": (*process).kill} {
+		t.Run(name, func(t *testing.T) {
+			ctx, c, args := oneNode(t)
+			c.createOn(ctx, "wide", slices.Repeat([][]int32{{1}}, 1000)...)
+			for i := range 5 { // more entries than a recovery writes
+				c.createOn(ctx, fmt.Sprint("later-", i), []int32{1})
+			}
+			end(c.servers[0])
+			c.damage(1, []byte("topic/later-0"), inRecords)
+			c.servers[0] = begin(t, args...)
+			if said := c.awaitLost(ctx, 1, "__cluster_metadata-0"); !strings.Contains(said, "EVERY TOPIC") {
+				t.Errorf("the operator is told: %s", said)
+			}
+			code, out, stderr := c.recover(1, "__cluster_metadata-0", "--accept-data-loss")
+			if code != exitOK || !strings.Contains(out, "recovered") {
+				t.Fatal(code, out, stderr)
+			}
+			c.read(ctx, "orders", 0, 40)
+		})
 	}
-	c.servers[0].stop()
-	c.damage(1, []byte("topic/payments"), inRecords)
-	c.servers[0] = begin(t, args...)
-	c.awaitLost(ctx, 1, "__cluster_metadata-0")
-	code, out, stderr := c.recover(1, "__cluster_metadata-0", "--accept-data-loss")
-	if !strings.Contains(out, "recovered") {
-		t.Fatal(code, out, stderr)
-	}
-	c.read(ctx, "orders", 0, 40)
 }
 
 // oneNode starts a node without others, with two topics that have 40 records each.

@@ -57,7 +57,7 @@ that are given up with it are left alone: they are back when these nodes are, wi
 	cmd.Flags().BoolVar(&all, "all", false, "all partitions that are lost and of which the node has something")
 	cmd.Flags().BoolVar(&accept, "accept-data-loss", false, "do it: records that only the lost replicas had are gone")
 	cmd.Flags().BoolVar(&c.json, "json", false,
-		"for programs: print what is lost or, when it is done, recovered, failed, lost_nodes and only_lost")
+		"for programs: print what is lost or, when it is done, recovered, failed, lost_nodes, only_lost and unfinished")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		switch {
 		case all && len(names) > 0:
@@ -76,7 +76,9 @@ that are given up with it are left alone: they are back when these nodes are, wi
 		} else {
 			printRecovery(c, r)
 		}
-		if err == nil && len(r.Failed) > 0 {
+		if err == nil && r.Unfinished != "" {
+			err = fmt.Errorf("the metadata is recovered; run it again for the other partitions: %s", r.Unfinished)
+		} else if err == nil && len(r.Failed) > 0 {
 			err = fmt.Errorf("%d of %d partitions were not recovered", len(r.Failed), len(r.Failed)+len(r.Recovered))
 		}
 		return failed(err)
@@ -145,8 +147,9 @@ func printAlike(w io.Writer, what string, n int, said func(i int) (name, words s
 // describeLost says in lines what a recovery would keep of a partition, and what not.
 func describeLost(l *cluster.LostPartition) string {
 	words := describeGone(l.Gone)
+	isMetadata := strings.HasPrefix(l.Partition, metadata.MetadataTopic+"-")
 	switch {
-	case l.Empty && strings.HasPrefix(l.Partition, metadata.MetadataTopic+"-"):
+	case l.Empty && isMetadata:
 		words += "  this node has nothing of it: recover it on a node that has, or else begin\n" +
 			"    a new cluster with an empty data folder\n"
 	case l.Empty:
@@ -161,8 +164,13 @@ func describeLost(l *cluster.LostPartition) string {
 		words += "  given up: all later records on this node, which begin with damaged data;\n" +
 			"    copy the data folder first\n"
 	}
-	if l.Incomplete && isOwn(l.Partition) {
-		words += "    these records are topics that were made or changed, or offsets of groups\n"
+	switch {
+	case l.Incomplete && isMetadata:
+		words += "    EVERY TOPIC THAT WAS MADE LATER IS GONE with them, with its records\n" +
+			"  more may be lost, and --all gives that up unseen: recover this partition by\n" +
+			"    its name, and then ask again\n"
+	case l.Incomplete && isOwn(l.Partition):
+		words += "    these records are offsets of groups\n"
 	}
 	if l.GivenUp {
 		words += "  another replica went on without this one; name it or its topic to recover it\n"
