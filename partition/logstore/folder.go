@@ -76,12 +76,14 @@ func (s *Store) checkNotForeign() error {
 	return nil
 }
 
-// Names in the index's folder: that of the file which names the manifest, those by which a database of Pebble is known,
-// and those that may be there before Pebble has written one of the first.
+// Names in the index's folder.
 var (
-	ofManifest   = regexp.MustCompile(`^marker\.manifest\.`)
+	// ofPebble are those by which a database of Pebble is known, and beforePebble those that may be there before.
 	ofPebble     = regexp.MustCompile(`^marker\.(manifest|format-version)\.`)
 	beforePebble = regexp.MustCompile(`^(LOCK|MANIFEST-\d+|lost\+found)$`)
+	// ofManifest is that of the file which names the manifest, and ofRows are those of files that come after it.
+	ofManifest = regexp.MustCompile(`^marker\.manifest\.`)
+	ofRows     = regexp.MustCompile(`^\d+\.(log|sst|blob)$`)
 )
 
 // makeDir makes a folder that only its owner can enter, and those above it that are missing as the process makes any,

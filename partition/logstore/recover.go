@@ -20,14 +20,12 @@ func (s *Store) recover() error {
 		return err
 	}
 	s.cleaner.dump = s.findDump()
-	// Without its manifest Pebble makes a new database, of what is left in its own log. That would pass for whole.
-	names, _ := s.o.FS.List(s.path(indexDir))
-	isLost := !slices.ContainsFunc(names, ofManifest.MatchString)
-	if isLost && !s.cleaner.dump.exists() && len(s.records.Files(0)) > 0 {
-		return fmt.Errorf("the index of the files in %s is lost, and so is %s: %w",
-			s.path(recordsDir), s.dumpFile(), ErrDamaged)
+	isLost := s.isIndexLost()
+	if isLost && !s.cleaner.dump.exists() {
+		return fmt.Errorf("%s is gone or has lost its manifest, and there is no %s to make it anew from: %w",
+			s.path(indexDir), s.dumpFile(), ErrDamaged)
 	}
-	if err := s.loadIndex(s.o.Reindex || isLost && s.cleaner.dump.exists()); err != nil {
+	if err := s.loadIndex(s.o.Reindex || isLost); err != nil {
 		return err
 	}
 	// Pebble takes damage in its own log for a torn tail. A replay from where it then is would miss freed files.
@@ -56,6 +54,14 @@ func (s *Store) recover() error {
 	}
 	s.writer, err = s.records.Resume(end)
 	return err
+}
+
+// isIndexLost tells whether the folder has had an index, and has no manifest of it. Pebble would make a new database of
+// what is left in its own log, which would pass for whole, and delete its tables.
+func (s *Store) isIndexLost() bool {
+	names, _ := s.o.FS.List(s.path(indexDir))
+	return !slices.ContainsFunc(names, ofManifest.MatchString) &&
+		(s.cleaner.dump.exists() || len(s.records.Files(0)) > 0 || slices.ContainsFunc(names, ofRows.MatchString))
 }
 
 // isOfNoIndex tells whether an error is about an index that is damaged, or lacks a file.

@@ -139,6 +139,16 @@ func TestLostIndex(t *testing.T) {
 	check(o, id)
 }
 
+// removeManifestMarker returns the names that the index's folder had before.
+func removeManifestMarker(t *testing.T, fs vfs.FS) []string {
+	t.Helper()
+	names, _ := fs.List("data/log")
+	if err := fs.Remove("data/log/" + names[slices.IndexFunc(names, ofManifest.MatchString)]); err != nil {
+		t.Fatal(err)
+	}
+	return names
+}
+
 // An index without its manifest is lost, though Pebble would open what is left. One that is deleted ends its store.
 func TestIndexIsDeleted(t *testing.T) {
 	fs := vfs.NewMem()
@@ -151,10 +161,7 @@ func TestIndexIsDeleted(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Close()
-	names, _ := fs.List("data/log")
-	if err := fs.Remove("data/log/" + names[slices.IndexFunc(names, ofManifest.MatchString)]); err != nil {
-		t.Fatal(err)
-	}
+	removeManifestMarker(t, fs)
 	s = open(t, small(fs))
 	defer s.Close()
 	expectBatches(t, s, 1, 1, 110)

@@ -111,6 +111,16 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
+// The database of an earlier format has the only copy of its entries. Without its manifest it is left as it is.
+func TestOldFolderWithoutItsManifest(t *testing.T) {
+	fs, _ := oldFolder(t, rand.New(rand.NewPCG(1, 1)))
+	names := removeManifestMarker(t, fs)
+	_, err := Open(small(fs))
+	if left, _ := fs.List("data/log"); !errors.Is(err, ErrDamaged) || len(left) != len(names)-1 {
+		t.Errorf("%v is left of %v: %v", left, names, err)
+	}
+}
+
 // The space of entries that were moved comes back. An operator is told of the beginning and of the end.
 func TestUpgradeGivesSpaceBack(t *testing.T) {
 	fs, m := oldFolder(t, rand.New(rand.NewPCG(2, 2)))
