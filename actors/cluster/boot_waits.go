@@ -73,7 +73,7 @@ func (n *node) complain() {
 		todo = beganAnew
 	case n.me.RaftID == 0:
 		todo = lookAtOthers
-	case len(missing) == 0:
+	case len(missing) == 0 && (len(others) > 0 || n.network == nil): // damaged metadata may not name the others
 		todo = recoverHere
 	}
 	n.waitsFor(fmt.Sprintf("%s; nodes that are not there: %s; what to do: %s", waits.what,

@@ -253,7 +253,7 @@ func (n *simNode) recoverMetadata() {
 	n.s.t.Helper()
 	n.s.pass(cluster.GoneAfter + time.Second)
 	out, err := n.tree.Operator(n.admission).Recover(context.Background(), []string{"__cluster_metadata-0"}, false)
-	if err != nil || len(out.Failed) > 0 {
+	if err != nil || len(out.Failed) > 0 || out.Unfinished != "" {
 		n.s.t.Fatalf("the metadata is not recovered: %+v, %v", out, err)
 	}
 	n.s.until("the node leads the metadata alone", func() bool {
@@ -281,7 +281,7 @@ func TestRecoveryOfTheMetadataIsAlwaysReported(t *testing.T) {
 	s.pass(cluster.GoneAfter + time.Second)
 	out, err := s.nodes[0].tree.Operator(s.nodes[0].admission).Recover(t.Context(), nil, true)
 	if err != nil || len(out.Recovered) != 1 || !slices.Equal(out.LostNodes, []int32{3, 4, 5}) ||
-		len(out.Failed) != 1 || !strings.Contains(out.Failed[0].Reason, "run it again") {
+		len(out.Failed) > 0 || !strings.Contains(out.Unfinished, "ask again") {
 		t.Errorf("%+v, %v", out, err)
 	}
 }
