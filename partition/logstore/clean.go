@@ -30,6 +30,8 @@ const (
 	dumpCheckRounds = 8640
 	// roundMax is how long a round goes on copying. The next one sees what has become empty since.
 	roundMax = 10 * time.Second
+	// looksOfARound is how often in a round's time a log that grows fast is looked at for empty files (freeEmpty).
+	looksOfARound = 10
 	// quietBytes is two blocks. A log that grows by less in a round is quiet, and its index is saved (survey).
 	quietBytes = 8 << 10
 )
@@ -51,7 +53,7 @@ type cleaner struct {
 	round    sync.Mutex // held during a round
 	mu       sync.Mutex // held by who copies entries or frees a file
 	rounds   int
-	surveyed recordlog.Position // where the log ended in the last round
+	surveyed recordlog.Position // where the log ended at the last survey
 	copiers  map[int]*recordlog.Writer
 	moves    []recordlog.Frame // of runs that are copied, and not yet moved in the index
 	buffer   []byte
@@ -75,16 +77,20 @@ func (c *cleaner) run(ctx context.Context) {
 	if s.o.CleanEvery < 0 {
 		return
 	}
-	ticker := time.NewTicker(s.o.CleanEvery)
-	defer ticker.Stop()
+	rounds, looks := time.NewTicker(s.o.CleanEvery), time.NewTicker(max(1, s.o.CleanEvery/looksOfARound))
+	defer rounds.Stop()
+	defer looks.Stop()
 	for {
+		work := s.Clean
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-rounds.C:
 		case <-s.room.hunger:
+		case <-looks.C:
+			work = s.freeEmpty
 		}
-		if err := s.Clean(ctx); err != nil && ctx.Err() == nil && s.Err() == nil && !errors.Is(err, ErrClosed) {
+		if err := work(ctx); err != nil && ctx.Err() == nil && s.Err() == nil && !errors.Is(err, ErrClosed) {
 			level.Warn(s.o.Logger).Log("msg", "space could not be given back", "err", err)
 		}
 	}
@@ -109,6 +115,22 @@ func (s *Store) Clean(ctx context.Context) error {
 		defer func() { c.buffer = nil }()
 		return errors.Join(c.settle(c.sortFetched(ctx)), c.settle(c.moveOld(ctx)))
 	}))
+}
+
+// freeEmpty frees the files that need no copy, where a file's worth was written since the cleaner last looked. At 100
+// MB/s a round's time would add a gigabyte to the disk's use, and all but two of its files could not be used again.
+func (s *Store) freeEmpty(ctx context.Context) error {
+	s.cleaner.round.Lock()
+	defer s.cleaner.round.Unlock()
+	var victims []usage
+	errChoose := s.withCleaner(func(c *cleaner) (err error) {
+		if int64(s.index.appliedUpto()-c.surveyed) >= s.records.FileBytes() {
+			victims, err = c.choose()
+		}
+		return c.settle(err)
+	})
+	victims = slices.DeleteFunc(victims, func(v usage) bool { return v.live > 0 })
+	return errors.Join(errChoose, s.freeFiles(ctx, victims, time.Time{}))
 }
 
 // freeFiles frees one file after the other, so that Mend need not wait for the whole round. After until it stops with

@@ -459,6 +459,24 @@ func TestCleanerRestsBesideWrites(t *testing.T) {
 	})
 }
 
+// A log that grows fast does not wait for the next round to have its empty files freed. Copies do wait.
+func TestEmptyFilesAreFreedBetweenRounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := small(vfs.NewMem())
+		o.CleanEvery = 10 * time.Second
+		s := open(t, o)
+		defer s.Close()
+		writeBatches(t, s, 2, 1, 1, 100)
+		writeBatches(t, s, 1, 1, 100, 20_000)
+		letGo(t, s, 1, 100)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if files, copied := s.records.Files(0), s.Stats().CopiedBytes; len(files) != 2 || copied > 0 {
+			t.Errorf("%d files are left, and %d bytes copied", len(files), copied)
+		}
+	})
+}
+
 // A crash while a file is deleted in steps leaves it shorter. Nothing needs it, and the next round deletes it.
 func TestFileThatWasBeingDeleted(t *testing.T) {
 	for _, isReindexed := range []bool{false, true} {
