@@ -26,31 +26,29 @@ func readFrame(
 		return nil, errEnded(length, len(first), err)
 	}
 	size := min(length, max(4*from.Buffered(), min(proven, provenMax)))
-	if bytes := actors.BufferBytes(length); bytes > 0 && size == length && isPooled(first) {
-		if !borrow(bytes) {
-			return nil, net.ErrClosed
-		}
-		b := actors.TakeBuffer(length)[:length]
-		if n, err := io.ReadFull(from, b); err != nil {
-			return nil, errEnded(length, n, err)
-		}
-		return b, nil
+	pooled := actors.BufferBytes(length)
+	if size < length || pooled > 0 && !isPooled(first) {
+		pooled = 0
 	}
 	var b []byte
-	for {
-		if !borrow(size - len(b)) {
+	for ; ; size = min(length, 4*size) {
+		if !borrow(max(size, pooled) - len(b)) {
 			return nil, net.ErrClosed
 		}
-		grown := make([]byte, size)
-		read := copy(grown, b)
-		n, err := io.ReadFull(from, grown[read:])
-		if err != nil {
+		read := len(b)
+		if pooled > 0 {
+			b = actors.TakeBuffer(length)[:length]
+		} else {
+			grown := make([]byte, size)
+			copy(grown, b)
+			b = grown
+		}
+		if n, err := io.ReadFull(from, b[read:]); err != nil {
 			return nil, errEnded(length, read+n, err)
 		}
 		if size == length {
-			return grown, nil
+			return b, nil
 		}
-		b, size = grown, min(length, 4*size)
 	}
 }
 

@@ -113,11 +113,20 @@ func FuzzFrames(f *testing.F) {
 	}
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"), byte(1))
 	f.Add([]byte{0x7f, 0xff, 0xff, 0xff, 0}, byte(0))
+	f.Add(bytes.Repeat(append([]byte{0, 1, 0, 0}, make([]byte, 1<<16)...), 2), byte(254)) // the second one is pooled
 	system := actors.NewSystem(actors.Options{Incarnation: 1})
 	decoder := api.NewEnv(api.Options{System: system, Router: topology.NewRouter()}).NewDecoder()
 	f.Fuzz(func(t *testing.T, sent []byte, piece byte) {
 		const lengthMax = 1 << 20
 		in := bufio.NewReader(&pieces{sent, int(piece) + 1})
+		pools := piece%2 == 0
+		isPooled := func([]byte) bool { return pools }
+		whole := func(length int) int { // what a frame may take
+			if pools {
+				return max(length, actors.BufferBytes(length))
+			}
+			return length
+		}
 		for at, proven := 0, 0; ; {
 			length, err := frameLength(in, lengthMax)
 			if err != nil {
@@ -125,8 +134,8 @@ func FuzzFrames(f *testing.F) {
 			}
 			at += 4
 			borrowed := 0
-			frame, err := readFrame(in, length, proven, func(n int) bool { borrowed += n; return true }, never)
-			if most := max(buffered, 4*(len(sent)-at), proven) * 4; borrowed > min(most, length) {
+			frame, err := readFrame(in, length, proven, func(n int) bool { borrowed += n; return true }, isPooled)
+			if most := max(buffered, 4*(len(sent)-at), proven) * 4; borrowed > min(most, whole(length)) {
 				t.Errorf("%d bytes were taken for a frame of which at most %d came", borrowed, len(sent)-at)
 			}
 			if err != nil {
