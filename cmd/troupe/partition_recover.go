@@ -147,7 +147,7 @@ func printAlike(w io.Writer, what string, n int, said func(i int) (name, words s
 // describeLost says in lines what a recovery would keep of a partition, and what not.
 func describeLost(l *cluster.LostPartition) string {
 	words := describeGone(l.Gone)
-	isMetadata := strings.HasPrefix(l.Partition, metadata.MetadataTopic+"-")
+	isMetadata := topicOf(l.Partition) == metadata.MetadataTopic
 	switch {
 	case l.Empty && isMetadata:
 		words += "  this node has nothing of it: recover it on a node that has, or else begin\n" +
@@ -243,9 +243,9 @@ func runsOf(names []string) (runs []string) {
 }
 
 // isOwn tells whether a partition is one of the cluster's own, whose older records are kept as a state.
-func isOwn(partition string) bool {
-	return slices.Contains(ownTopics(), partition[:strings.LastIndexByte(partition, '-')])
-}
+func isOwn(partition string) bool { return slices.Contains(ownTopics(), topicOf(partition)) }
+
+func topicOf(partition string) string { return partition[:strings.LastIndexByte(partition, '-')] }
 
 var ownTopics = sync.OnceValue(func() []string {
 	defaults, _ := config.Load(config.Sources{}) // nothing is read that could be wrong
