@@ -50,7 +50,7 @@ type cleaner struct {
 	fetched   fetchCounts
 	damagedAt atomic.Uint64 // the position of the last damaged entry that was met in generation 0
 
-	round    sync.Mutex // held during a round
+	round    sync.Mutex // held during a round, and guards surveyed
 	mu       sync.Mutex // held by who copies entries or frees a file
 	rounds   int
 	surveyed recordlog.Position // where the log ended at the last survey
@@ -101,17 +101,13 @@ func (c *cleaner) run(ctx context.Context) {
 func (s *Store) Clean(ctx context.Context) error {
 	s.cleaner.round.Lock()
 	defer s.cleaner.round.Unlock()
-	var victims []usage
-	errChoose := s.withCleaner(func(c *cleaner) (err error) {
+	errBegin := s.withCleaner(func(c *cleaner) error {
 		if c.rounds++; c.rounds%damagedRounds == 0 {
 			clear(c.damaged)
 		}
-		errSeal := errors.Join(s.seal(), c.settle(c.dumpPastDamage()), c.settle(c.checkDump()))
-		victims, err = c.choose()
-		return errors.Join(errSeal, c.settle(err))
+		return errors.Join(s.seal(), c.settle(c.dumpPastDamage()), c.settle(c.checkDump()))
 	})
-	errFree := s.freeFiles(ctx, victims, time.Now().Add(roundMax))
-	return errors.Join(errChoose, errFree, s.withCleaner(func(c *cleaner) error {
+	return errors.Join(errBegin, s.freeFiles(ctx, roundMax), s.withCleaner(func(c *cleaner) error {
 		defer func() { c.buffer = nil }()
 		return errors.Join(c.settle(c.sortFetched(ctx)), c.settle(c.moveOld(ctx)))
 	}))
@@ -122,20 +118,23 @@ func (s *Store) Clean(ctx context.Context) error {
 func (s *Store) freeEmpty(ctx context.Context) error {
 	s.cleaner.round.Lock()
 	defer s.cleaner.round.Unlock()
-	var victims []usage
-	errChoose := s.withCleaner(func(c *cleaner) (err error) {
-		if int64(s.index.appliedUpto()-c.surveyed) >= s.records.FileBytes() {
-			victims, err = c.choose()
-		}
-		return c.settle(err)
-	})
-	victims = slices.DeleteFunc(victims, func(v usage) bool { return v.live > 0 })
-	return errors.Join(errChoose, s.freeFiles(ctx, victims, time.Time{}))
+	if int64(s.index.appliedUpto()-s.cleaner.surveyed) < s.records.FileBytes() {
+		return nil
+	}
+	return s.freeFiles(ctx, 0)
 }
 
-// freeFiles frees one file after the other, so that Mend need not wait for the whole round. After until it stops with
-// the next file that had to be copied.
-func (s *Store) freeFiles(ctx context.Context, victims []usage, until time.Time) error {
+// freeFiles chooses files and frees one after the other, so that Mend need not wait for all of them. After copyFor it
+// stops with the next file that had to be copied; with 0 it copies none.
+func (s *Store) freeFiles(ctx context.Context, copyFor time.Duration) error {
+	var victims []usage
+	if err := s.withCleaner(func(c *cleaner) (err error) {
+		victims, err = c.choose(copyFor > 0)
+		return c.settle(err)
+	}); err != nil {
+		return err
+	}
+	until := time.Now().Add(copyFor)
 	for _, v := range victims {
 		err := s.withCleaner(func(c *cleaner) error { return c.settle(c.passOver(v.File, c.free(ctx, v))) })
 		if err = cmp.Or(err, ctx.Err()); err != nil || v.live > 0 && time.Now().After(until) {
@@ -183,7 +182,7 @@ func (c *cleaner) close() (err error) {
 }
 
 // choose returns the files that this round is to free.
-func (c *cleaner) choose() ([]usage, error) {
+func (c *cleaner) choose(mayCopy bool) ([]usage, error) {
 	if err := c.survey(); err != nil {
 		return nil, err
 	}
@@ -192,11 +191,7 @@ func (c *cleaner) choose() ([]usage, error) {
 	c.store.counters.liveBytes.Store(live)
 	c.store.counters.wasteBytes.Store(waste)
 	victims, isUrgent := chooseVictims(files, c.store.room.isFull())
-	victims, err := c.keepForDump(victims, isUrgent)
-	if err != nil {
-		return nil, err
-	}
-	return victims, nil
+	return c.keepForDump(slices.DeleteFunc(victims, func(v usage) bool { return v.live > 0 && !mayCopy }), isUrgent)
 }
 
 // passOver returns an error that was met in a file, unless it is damage. Then the file is left alone for a while, or

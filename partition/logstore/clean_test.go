@@ -572,11 +572,11 @@ func TestLongRoundEnds(t *testing.T) {
 		writeBatches(t, s, 2, i, i, 2000)
 	}
 	letGo(t, s, 1, 60)
-	victims, err := s.cleaner.choose()
+	victims, err := s.cleaner.choose(true)
 	if err != nil || len(victims) < 2 {
 		t.Fatal(victims, err)
 	}
-	if err := s.freeFiles(t.Context(), victims, time.Time{}); err != nil {
+	if err := s.freeFiles(t.Context(), time.Nanosecond); err != nil {
 		t.Fatal(err)
 	}
 	if got := s.Stats().CopiedBytes; got != victims[0].live {

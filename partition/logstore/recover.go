@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/go-kit/log/level"
 
+	"troupe/partition/kafka"
 	"troupe/partition/logstore/recordlog"
 )
 
@@ -49,7 +50,9 @@ func (s *Store) recover() error {
 	if s.identity, err = readIdentity(s.index.db); err != nil {
 		return err
 	}
-	if err := s.ensureDump(); err != nil {
+	incomplete := s.index.partitions(func(l *partitionLog) bool { return l.isIncomplete })
+	s.counters.damagedReads.Add(int64(len(incomplete))) // at each start, since the metric begins anew
+	if err := s.ensureDump(incomplete); err != nil {
 		return err
 	}
 	s.writer, err = s.records.Resume(end)
@@ -72,10 +75,9 @@ func isOfNoIndex(err error) bool {
 // ensureDump writes a dump where there is none, or where the dump does not know of a loss. No replay may meet that
 // damage again, from the index or from the dump: it would pass over the partition's writes that are still to come. So
 // such a dump is deleted where it can't be renewed.
-func (s *Store) ensureDump() error {
+func (s *Store) ensureDump(incomplete []kafka.PartitionNumber) error {
 	c := &s.cleaner
-	incomplete := s.index.partitions(func(l *partitionLog) bool { return l.isIncomplete })
-	if s.counters.damagedReads.Add(int64(len(incomplete))); len(incomplete) > 0 {
+	if len(incomplete) > 0 {
 		if err := s.save(); err != nil {
 			return err
 		}
