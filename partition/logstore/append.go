@@ -196,13 +196,19 @@ const (
 	fillAfterBytes = 128 << 10
 	fillBytes      = 3 * fillAfterBytes
 	fillPause      = 25 * time.Millisecond
+	// onlySmallBytes is how much has to come in small groups alone, for a file to be left before it is full.
+	onlySmallBytes = 1 << 20
 )
 
 // noteSmall is told of each group that is written.
 func (s *Store) noteSmall(bytes int) {
 	if bytes >= smallGroupBytes {
+		s.onlySmall = 0
+		s.writer.ExpectSmall(false)
 		return
 	}
+	s.onlySmall = min(s.onlySmall+bytes, onlySmallBytes)
+	s.writer.ExpectSmall(s.onlySmall == onlySmallBytes)
 	if s.unfilled += bytes; s.unfilled >= fillAfterBytes {
 		s.unfilled = 0
 		wake(s.fillDue)

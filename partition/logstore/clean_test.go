@@ -477,6 +477,24 @@ func TestEmptyFilesAreFreedBetweenRounds(t *testing.T) {
 	})
 }
 
+// Small writes leave the file that large ones have begun, once a written one is there. That one they fill.
+func TestSmallWritesMoveToAWrittenFile(t *testing.T) {
+	o := small(vfs.NewMem())
+	o.FileBytes = 4 << 20
+	s := open(t, o)
+	defer s.Close()
+	writeBatches(t, s, 1, 1, 125, 100<<10)
+	letGo(t, s, 1, 125)
+	clean(t, s)
+	for i, files := range []int{1, 2, 2} {
+		from := consensus.Index(i * 40)
+		if writeBatches(t, s, 2, from+1, from+40, 20_000); len(s.records.Files(0)) != files {
+			t.Errorf("%d files after %d small writes, want %d", len(s.records.Files(0)), from+40, files)
+		}
+	}
+	expectBatches(t, s, 2, 1, 120)
+}
+
 // A crash while a file is deleted in steps leaves it shorter. Nothing needs it, and the next round deletes it.
 func TestFileThatWasBeingDeleted(t *testing.T) {
 	for _, isReindexed := range []bool{false, true} {

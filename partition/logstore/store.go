@@ -75,14 +75,15 @@ type Store struct {
 	counters counters
 	onDamage atomic.Pointer[func(*partition.Damage)]
 
-	queue    queue
-	syncs    chan *group
-	flying   atomic.Int32 // groups that are written and not reported
-	fillDue  chan struct{}
-	unfilled int // bytes of small groups since that was woken
-	late     int // how far recent groups speak for the page cache; see noteLate
-	saveDue  chan struct{}
-	saving   sync.Mutex // held while the index is saved
+	queue     queue
+	syncs     chan *group
+	flying    atomic.Int32 // groups that are written and not reported
+	fillDue   chan struct{}
+	unfilled  int // bytes of small groups since that was woken
+	onlySmall int // bytes of groups since the last one that was not small, up to onlySmallBytes
+	late      int // how far recent groups speak for the page cache; see noteLate
+	saveDue   chan struct{}
+	saving    sync.Mutex // held while the index is saved
 
 	mu      sync.Mutex
 	closing bool           // nobody enters any more

@@ -16,7 +16,7 @@
 //
 // A file that is freed becomes a spare, of which there are at most two, and is renamed when it is used again. A synced
 // write to blocks that were written before costs about half of one to blocks that are only allocated. So a new spare
-// can be filled with zeros ahead (Log.FillSpare).
+// can be filled with zeros ahead (Log.FillSpare), and small writes move to it early (Writer.ExpectSmall).
 //
 // # Crashes
 //

@@ -33,3 +33,17 @@ func (l *Log) FillSpare(bytes int64) error {
 	_, err = f.WriteAt(l.zeros[:min(bytes, s.unwritten)], s.bytes-s.unwritten)
 	return errors.Join(err, f.Close())
 }
+
+// hasQuickSpare tells whether a small write to the next file would be synced as fast as it can be: all blocks of that
+// file were written before, and it is to bypass the page cache.
+func (l *Log) hasQuickSpare() bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return len(l.spares) > 0 && l.spares[0].unwritten == 0 && l.toCache.Load() == 0
+}
+
+// ExpectSmall says whether only small writes are to come. Then a file is left before it is full, where they are synced
+// faster in the next one.
+func (w *Writer) ExpectSmall(is bool) { w.expectsSmall = is }
+
+func (w *Writer) isNextQuick() bool { return !w.cachesNext && w.log.hasQuickSpare() }

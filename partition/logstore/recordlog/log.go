@@ -213,7 +213,7 @@ func (l *Log) Free(f File, keep bool, rest func(bytes int64)) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.spares = append(l.spares, s)
+	l.spares = slices.Insert(l.spares, 0, s) // before one that is only allocated
 	return nil
 }
 
@@ -273,7 +273,7 @@ func (l *Log) begin(base Position, throughCache bool) (f File, to vfs.File, limi
 	return f, to, limit, nil
 }
 
-// takeSpare returns the oldest spare, or the zero one, and the size of the file that is made of it.
+// takeSpare returns the next spare, or the zero one, and the size of the file that is made of it.
 func (l *Log) takeSpare() (s spare, limit int64) {
 	l.filling.Lock()
 	defer l.filling.Unlock()

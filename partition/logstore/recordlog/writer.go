@@ -21,14 +21,16 @@ var errClosed = errors.New("the file was closed before it was synced")
 // A Writer appends to one generation of a log. One goroutine calls its methods, but Sync may be called by another one
 // at the same time. After an error it is only closed.
 type Writer struct {
-	log        *Log
-	file       File
-	limit      int64    // how many bytes the file is to take
-	end        Position // after the last frame
-	written    Position // after the last write
-	told       Position // what the last sync point says
-	roster     rosterKeeper
-	cachesNext bool // see CacheNext
+	log          *Log
+	file         File
+	limit        int64    // how many bytes the file is to take
+	end          Position // after the last frame
+	written      Position // after the last write
+	told         Position // what the last sync point says
+	roster       rosterKeeper
+	cachesNext   bool // see CacheNext
+	expectsSmall bool // see ExpectSmall
+	isQuick      bool // the file was a quick spare; see hasQuickSpare
 	// buffer[:filled] are the bytes of the file from start on. Invariant: start is a multiple of blockBytes, and
 	// file.Base + start + filled == end.
 	buffer []byte
@@ -72,7 +74,7 @@ func (w *Writer) Append(frames []Frame) error {
 	for i := range frames {
 		bytes += frames[i].Place().Bytes()
 	}
-	if w.open == nil || int64(w.end-w.file.Base)+bytes > w.limit {
+	if w.open == nil || int64(w.end-w.file.Base)+bytes > w.limit || w.expectsSmall && !w.isQuick && w.isNextQuick() {
 		if err := w.roll(); err != nil {
 			return err
 		}
@@ -218,6 +220,7 @@ func (w *Writer) roll() error {
 	if err := w.Close(); err != nil {
 		return err
 	}
+	w.isQuick = w.isNextQuick()
 	file, open, limit, err := w.log.begin(w.end+alignment, w.cachesNext)
 	if err != nil {
 		return err
