@@ -61,6 +61,10 @@ const NoProducer ProducerID = -1
 // A ProducerEpoch fences the earlier incarnations of a producer (KIP-98, KIP-360).
 type ProducerEpoch int16
 
+// A TransactionNumber counts the transactions of a transactional id, from 1 on. Clients do not know it. It tells
+// transactions apart that have the same producer epoch.
+type TransactionNumber uint64
+
 // A Sequence counts a producer's records in one partition. It wraps from math.MaxInt32 to 0.
 type Sequence int32
 
