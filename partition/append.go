@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -23,6 +24,10 @@ type Produce struct {
 	// Behind says that an earlier batch of this producer was refused, and may come again. This one is appended where
 	// the partition knows what it follows, and refused otherwise.
 	Behind bool
+	// TransactionalID is that of a transactional batch. With Adds its first one adds the partition to the transaction
+	// (KIP-890, part 2); otherwise the client has done that.
+	TransactionalID string
+	Adds            bool
 }
 
 // AppendRows asks a partition's leader to append what a machine wants recorded, as Produce does for AcksAll. It is
@@ -41,7 +46,7 @@ type Produced struct {
 }
 
 func (q *Produce) ask(p *Partition, now time.Time, who Ticket) {
-	h := held{q.Batch, q.Acks, who}
+	h := held{Produce: q, ticket: who}
 	switch {
 	case q.Behind && !p.follows(q.Batch):
 		p.reply(q.Acks, Reply{Ticket: who, Err: errNotLeader})
@@ -76,7 +81,11 @@ const unappliedBytesMax = 64 << 20
 
 // tryAppend appends a batch or answers why not; false means that it has to wait.
 func (p *Partition) tryAppend(now time.Time, h held) bool {
-	if p.serving && p.unapplied > 0 && p.unapplied+int64(len(h.batch)) > unappliedBytesMax {
+	if j := p.waiting.joins[h.Batch.ProducerID()]; j != nil {
+		j.batches = append(j.batches, h)
+		return true
+	}
+	if p.serving && p.unapplied > 0 && p.unapplied+int64(len(h.Batch)) > unappliedBytesMax {
 		return false
 	}
 	err := p.appendInOrder(now, h)
@@ -84,21 +93,24 @@ func (p *Partition) tryAppend(now time.Time, h held) bool {
 	case err == nil:
 	case errors.Is(err, consensus.ErrTransferring):
 		return false
+	case errors.Is(err, errMustJoin):
+		p.join(h)
 	case errors.Is(err, errNotLeader):
-		p.reply(h.acks, Reply{Ticket: h.ticket, Err: err})
+		p.reply(h.Acks, Reply{Ticket: h.ticket, Err: err})
 	case errors.Is(err, kerr.OutOfOrderSequenceNumber):
 		// No client recovers from that, and what is missing here may be at another leader, of whom this one does not
 		// know yet.
-		if h.acks != kafka.AcksNone {
+		if h.Acks != kafka.AcksNone {
 			p.prove(&Reply{Response: p.produced(kafka.NoOffset, -1), Err: err}, h.ticket)
 		}
 	default: // a leader says where its log starts, in a refusal too
-		p.reply(h.acks, Reply{Ticket: h.ticket, Response: p.produced(kafka.NoOffset, -1), Err: err})
+		p.reply(h.Acks, Reply{Ticket: h.ticket, Response: p.produced(kafka.NoOffset, -1), Err: err})
 	}
 	return true
 }
 
-func (p *Partition) append(now time.Time, b record.Batch, acks kafka.Acks, who Ticket) error {
+func (p *Partition) append(now time.Time, h held) error {
+	b, acks, who := h.Batch, h.Acks, h.ticket
 	if !p.serving {
 		return errNotLeader
 	}
@@ -107,40 +119,51 @@ func (p *Partition) append(now time.Time, b record.Batch, acks kafka.Acks, who T
 			"%s has %d voters on live nodes with room, and needs %d for min.insync.replicas", p.o.Name, live, least)
 	}
 	id, room := b.ProducerID(), p.checkRoom()
-	if id != kafka.NoProducer && !b.IsControl() {
-		first, err := p.producer(id).check(b)
+	known := p.producer(id)
+	if id != kafka.NoProducer {
+		first, err := known.check(b)
 		if first != nil {
 			p.wait(acks, waiting{first.nextOffset(), who, p.produced(first.base, first.timestamp)})
 			return nil
 		}
-		if errors.Is(err, kerr.OutOfOrderSequenceNumber) && room != nil {
-			err = room // the batch before it was refused for that
+		if known == nil && h.Adds { // such a producer has a new epoch for each transaction
+			err = checkFirstSequence(b)
+		}
+		if errors.Is(err, kerr.OutOfOrderSequenceNumber) { // the batch before it may have been refused for these
+			err = cmp.Or(room, h.joinError(), err)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if room != nil {
-		return room
+	if err := cmp.Or(room, known.checkTransaction(&h)); err != nil {
+		return err
 	}
-	if p.o.Config.LogAppendTime && !b.IsControl() {
+	if p.o.Config.LogAppendTime {
 		p.appendMax = max(p.appendMax, now.Add(p.behind).UnixMilli())
 		b.StampLogAppendTime(p.appendMax)
 	}
+	if err := p.proposeBatch(b); err != nil {
+		return err
+	}
+	p.wait(acks, waiting{p.logEnd, who, p.produced(b.BaseOffset(), appendTime(b))})
+	return nil
+}
+
+// proposeBatch gives a batch or a marker the next offsets. Refused, it uses none.
+func (p *Partition) proposeBatch(b record.Batch) error {
 	b.Stamp(p.logEnd, kafka.LeaderEpoch(p.replica.Term()))
-	switch err := p.propose(p.tail.toSlab(b)); { // refused, it uses no offset
+	switch err := p.propose(p.tail.toSlab(b)); {
 	case errors.Is(err, consensus.ErrTransferring):
 		return err
 	case err != nil:
 		return errNotLeader
 	}
 	p.unapplied += int64(len(b))
-	base := p.logEnd
 	p.logEnd = b.NextOffset()
-	if id != kafka.NoProducer && !b.IsControl() {
+	if id := b.ProducerID(); id != kafka.NoProducer {
 		p.proposed(id, b)
 	}
-	p.wait(acks, waiting{p.logEnd, who, p.produced(base, appendTime(b))})
 	return nil
 }
 
@@ -201,15 +224,13 @@ func (p *Partition) producer(id kafka.ProducerID) *producer {
 	return p.state.producers[id]
 }
 
-// proposed notes a batch in flight.
+// proposed notes a batch or a marker in flight.
 func (p *Partition) proposed(id kafka.ProducerID, b record.Batch) {
 	a := p.appending[id]
 	if a == nil {
 		a = &appending{}
 		if known := p.state.producers[id]; known != nil {
 			a.producer = *known.clone()
-		} else {
-			a.epoch = b.ProducerEpoch()
 		}
 		p.appending[id] = a
 	}
@@ -224,7 +245,7 @@ func (p *Partition) landed(now time.Time, b record.Batch) {
 	}
 	p.unapplied -= int64(len(b))
 	id := b.ProducerID()
-	if id == kafka.NoProducer || b.IsControl() {
+	if id == kafka.NoProducer {
 		return
 	}
 	p.active[id] = now

@@ -11,11 +11,12 @@ import (
 
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
+	"troupe/partition/record"
 )
 
 // A node whose disk is almost full takes no more records: its leaders refuse them and hand over, its followers leave
-// them to the others. What is small, or makes room, goes on: votes, commands (a log start that moves), changes of the
-// configuration, and all of a machine's log, without which a cluster with full disks could not be mended.
+// them to the others. What is small, or makes room, goes on: votes, commands (a log start that moves), markers, changes
+// of the configuration, and all of a machine's log, without which a cluster with full disks could not be mended.
 //
 // Where no majority has room nothing is appended at all, so that what is in flight then is the last: a follower takes
 // that in spite of its full disk. Behind it in the log come the commands that make room. A follower that lacks more
@@ -112,7 +113,9 @@ func (p *Partition) sparing(raftID uint64) bool {
 
 func holdsRecords(m *pb.Message) bool {
 	return slices.ContainsFunc(m.GetEntries(), func(e *pb.Entry) bool {
-		return e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 && consensus.KindOf(e.GetData()) == consensus.Batch
+		b := record.Batch(e.GetData())
+		return e.GetType() == pb.EntryNormal && len(b) >= record.HeaderSize && consensus.KindOf(b) == consensus.Batch &&
+			!b.IsControl()
 	})
 }
 

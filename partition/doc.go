@@ -25,12 +25,17 @@
 // what it has. A replica whose store has lost some of its log to damage is incomplete (IsIncomplete). It takes no part
 // until actors/replica has mended it or made it anew; meanwhile Recover counts it as lost.
 //
+// A transaction opens with a producer's first transactional batch, on its coordinator's word (join.go), and ends with a
+// marker (markers.go). The last stable offset is where the oldest open one begins. It changes in apply like all else,
+// so a follower serves read_committed too. A marker names what it has aborted; the tail and the store index that for
+// readers (aborted.go).
+//
 // A new question is a type with the method ask, beside its answer: OffsetForLeaderEpoch and EpochEnd (offsets.go) are
 // an example of one that needs proof of leadership. What else it takes is told by actors/messages.
 //
 // The package also declares what it needs of its surroundings: Store, what keeps partitions on disk
 // (partition/logstore) as a Log, a Reader, a Cache and a Mender, and Machine, the state machine of one key of an
-// internal partition (partition/controller, partition/group; partition/machinetest is a small example).
+// internal partition (partition/controller, partition/group, partition/txn; partition/machinetest is a small example).
 //
 // # Non-obvious
 //

@@ -23,6 +23,9 @@ type Effects struct {
 	Rest *Rest
 	// Replies answer tickets. One ticket of a waiting fetch may be answered twice, as Fetch says.
 	Replies []Reply
+	// Joins go to the machines of their transactional ids. Joined is called for each, with the answer or with why there
+	// is none.
+	Joins []*Join
 	// Lookups are to be done by a reader, which answers the ticket itself.
 	Lookups []Lookup
 	// Checkpoint, where not nil, is the state after the last applied entry. It goes to the store's Cache.

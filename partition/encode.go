@@ -13,15 +13,31 @@ import (
 
 // stateFormat is the version of the encoding below. Earlier ones are read too: format 1 had no configuration, which was
 // always the founding one, format 2 did not say where the configuration and the machine's rows are from, format 3 did
-// not tell the log before from others, and format 4 had only the offset of the rows. A reader refuses a newer one.
-const stateFormat = 5
+// not tell the log before from others, format 4 had only the offset of the rows, and format 5 no transactions. A reader
+// refuses a newer one.
+const (
+	stateFormat              = 6
+	formatBeforeTransactions = 5
+)
 
 // encode returns the state as checkpoints and snapshots hold it: the format, then everything as varints, lists led by
 // their length.
-func (s *state) encode(terms consensus.Terms) []byte {
-	c := coder{b: make([]byte, 0, 64+32*len(s.producers)+24*len(s.segments))}
-	c.b = append(c.b, stateFormat)
-	s.code(&c, stateFormat, &terms)
+func (s *state) encode(terms consensus.Terms) []byte { return s.encodeAs(stateFormat, terms) }
+
+// hasTransactions tells whether the state needs a format with them.
+func (s *state) hasTransactions() bool {
+	for _, p := range s.producers {
+		if p.isTransactional() {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *state) encodeAs(format byte, terms consensus.Terms) []byte {
+	c := coder{b: make([]byte, 0, 64+48*len(s.producers)+24*len(s.segments))}
+	c.b = append(c.b, format)
+	s.code(&c, format, &terms)
 	return c.b
 }
 
@@ -36,6 +52,7 @@ func decode(b []byte) (*state, consensus.Terms, error) {
 	if c.failed || len(c.b) > 0 {
 		return nil, nil, errors.New("partition state is damaged: its fields do not fill its bytes")
 	}
+	s.findOpen()
 	return s, terms, nil
 }
 
@@ -70,28 +87,16 @@ func (s *state) code(c *coder, format byte, terms *consensus.Terms) {
 	list(c, &ids, func(id *kafka.ProducerID) {
 		unsigned(c, id)
 		if c.reads {
-			s.producers[*id] = &producer{}
+			s.producers[*id] = &producer{lastTimestamp: -1}
 		}
-		p := s.producers[*id]
-		signed(c, &p.epoch)
-		list(c, &p.batches, func(b *producedBatch) {
-			unsigned(c, &b.first)
-			unsigned(c, &b.last)
-			signed(c, &b.base)
-			signed(c, &b.timestamp)
-		})
+		s.producers[*id].code(c, format)
 	})
 	if format > 1 {
 		of := &s.configuration
 		for _, ids := range []*[]uint64{&of.Voters, &of.Learners, &of.Outgoing, &of.LearnersNext} {
 			list(c, ids, func(id *uint64) { unsigned(c, id) })
 		}
-		autoLeave := 0
-		if of.AutoLeave {
-			autoLeave = 1
-		}
-		unsigned(c, &autoLeave)
-		of.AutoLeave = autoLeave == 1
+		boolean(c, &of.AutoLeave)
 	}
 	if format > 2 {
 		unsigned(c, &s.configuration.Index)
@@ -104,6 +109,27 @@ func (s *state) code(c *coder, format byte, terms *consensus.Terms) {
 	}
 	if format > 4 {
 		unsigned(c, &s.rows.Index)
+	}
+}
+
+func (p *producer) code(c *coder, format byte) {
+	signed(c, &p.epoch)
+	list(c, &p.batches, func(b *producedBatch) {
+		unsigned(c, &b.first)
+		unsigned(c, &b.last)
+		signed(c, &b.base)
+		signed(c, &b.timestamp)
+	})
+	if format <= formatBeforeTransactions {
+		return
+	}
+	signed(c, &p.lastTimestamp)
+	if boolean(c, &p.isOpen); p.isOpen {
+		signed(c, &p.opened)
+	}
+	if boolean(c, &p.hasMarker); p.hasMarker {
+		unsigned(c, &p.ended)
+		signed(c, &p.coordinatorEpoch)
 	}
 }
 
@@ -123,6 +149,15 @@ func unsigned[T integer](c *coder, field *T) { number(c, field, binary.AppendUva
 
 // signed is for a field that may be below zero.
 func signed[T integer](c *coder, field *T) { number(c, field, binary.AppendVarint, binary.Varint) }
+
+func boolean(c *coder, field *bool) {
+	n := 0
+	if *field {
+		n = 1
+	}
+	unsigned(c, &n)
+	*field = n == 1
+}
 
 func number[T integer, W int64 | uint64](
 	c *coder, field *T, write func([]byte, W) []byte, read func([]byte) (v W, size int),

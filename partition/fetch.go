@@ -34,7 +34,9 @@ type Fetched struct {
 	HighWatermark    kafka.Offset
 	LastStableOffset kafka.Offset
 	LogStartOffset   kafka.Offset
-	Aborted          []AbortedTransaction // only for ReadCommitted
+	// Aborted are the transactions among Batches that were aborted, in the order of their markers; only for
+	// ReadCommitted.
+	Aborted []AbortedTransaction
 	// Batches are whole record batches, shared and read only. Empty where nothing can be read yet, or
 	// where Cold says what to read from the store.
 	Batches []record.Batch
@@ -64,18 +66,13 @@ type ColdRead struct {
 	Partition kafka.PartitionNumber
 	From, To  kafka.Offset
 	MaxBytes  int
+	Isolation kafka.IsolationLevel
 }
 
 // Empty tells whether there is nothing to read, now or from the store, and nothing that keeps the reader from waiting
 // for it.
 func (f *Fetched) Empty() bool {
 	return len(f.Batches) == 0 && f.Cold == nil && f.DivergingEpoch == kafka.NoEpoch
-}
-
-// An AbortedTransaction tells a consumer which records to leave out.
-type AbortedTransaction struct {
-	ProducerID  kafka.ProducerID
-	FirstOffset kafka.Offset
 }
 
 // ask makes its checks in the order of Kafka's Partition.readRecords.
@@ -134,10 +131,12 @@ func (p *Partition) read(q *Fetch, f *Fetched) {
 		return
 	}
 	if batches, ok := p.tail.read(q.Offset, upto, q.MaxBytes, cmp.Or(q.MaxBatches, math.MaxInt)); ok {
-		f.Batches = batches
+		if f.Batches = batches; q.Isolation == kafka.ReadCommitted {
+			f.Aborted = AbortedBelow(batches[len(batches)-1].NextOffset(), p.tail.abortsFrom(q.Offset))
+		}
 		return
 	}
-	f.Cold = &ColdRead{Partition: p.o.Number, From: q.Offset, To: upto, MaxBytes: q.MaxBytes}
+	f.Cold = &ColdRead{Partition: p.o.Number, From: q.Offset, To: upto, MaxBytes: q.MaxBytes, Isolation: q.Isolation}
 }
 
 // answerFetches answers who waited for records that are there now.

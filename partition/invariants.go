@@ -8,8 +8,10 @@ func (p *Partition) checkInvariants() {
 	high, commits, recent := p.state.highWatermark, p.waiting.commits, p.tail.batches
 	p.assert(p.state.logStart <= high, "logStart <= highWatermark")
 	p.assert(len(recent) == 0 || recent[len(recent)-1].NextOffset() == high, "the tail ends at highWatermark")
-	if !p.serving {
-		p.assert(len(commits)+len(p.waiting.disk)+len(p.waiting.replicas) == 0, "producers wait at a leader only")
+	p.assert(p.state.firstOpen() <= high, "transactions open below highWatermark")
+	if w := &p.waiting; !p.serving {
+		p.assert(len(commits)+len(w.disk)+len(w.replicas)+len(w.markers)+len(w.joins) == 0,
+			"producers wait at a leader only")
 		return
 	}
 	p.assert(max(high, p.stored) <= p.logEnd, "highWatermark, stored <= logEnd")

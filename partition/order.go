@@ -37,21 +37,21 @@ const (
 // appendInOrder appends a batch, unless an earlier one of its producer was refused and is still to come again. That
 // batch, or one before it, ends the wait.
 func (p *Partition) appendInOrder(now time.Time, h held) error {
-	id, first := h.batch.ProducerID(), h.batch.BaseSequence()
+	id, first := h.Batch.ProducerID(), h.Batch.BaseSequence()
 	if id == kafka.NoProducer || p.producer(id) != nil {
-		return p.append(now, h.batch, h.acks, h.ticket)
+		return p.append(now, h)
 	}
 	if r := p.refused[id]; r != nil {
 		r.behind++
-		if r.epoch == h.batch.ProducerEpoch() && first.IsBehind(r.first) && r.behind <= behindMax {
+		if r.epoch == h.Batch.ProducerEpoch() && first.IsBehind(r.first) && r.behind <= behindMax {
 			return r.err
 		}
 		delete(p.refused, id)
 	}
-	err := p.append(now, h.batch, h.acks, h.ticket)
+	err := p.append(now, h)
 	comesAgain := errors.Is(err, kerr.NotEnoughReplicas) || errors.Is(err, kerr.KafkaStorageError)
 	if comesAgain && len(p.refused) < refusalsMax {
-		p.refused[id] = &refusal{epoch: h.batch.ProducerEpoch(), first: first, err: err}
+		p.refused[id] = &refusal{epoch: h.Batch.ProducerEpoch(), first: first, err: err}
 	}
 	return err
 }

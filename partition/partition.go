@@ -44,6 +44,8 @@ type Options struct {
 	// ReadBehind, where not nil, returns the entries that raft sends to followers that are far behind, like Read; none
 	// where these have to wait. They are sent once such a follower says something again.
 	ReadBehind func(lo, hi consensus.Index, maxBytes int) ([]consensus.Entry, error)
+	// Level, where not nil, returns the feature level that all brokers know. A snapshot for another one goes by it.
+	Level func() int32
 	// Warn, where not nil, is told what raft warns of.
 	Warn func(message string)
 }
@@ -265,6 +267,7 @@ func (p *Partition) apply(now time.Time, entries []consensus.Entry) {
 	if len(entries) == 0 {
 		return
 	}
+	p.waiting.markers = release(p.waiting.markers, p.state.highWatermark, p.answerWaiting)
 	p.awaitReplicas()
 	p.replicated()
 	p.answerFetches()

@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"troupe/partition/kafka"
@@ -11,10 +13,25 @@ import (
 // in flight.
 const batchesRemembered = 5
 
-// A producer is what a partition remembers of an idempotent producer.
+// A producer is what a partition remembers of an idempotent or transactional producer.
 type producer struct {
-	epoch   kafka.ProducerEpoch
-	batches []producedBatch // of that epoch, oldest first
+	epoch         kafka.ProducerEpoch
+	batches       []producedBatch // of that epoch, oldest first
+	lastTimestamp int64           // of its last batch or marker, in milliseconds since 1970; -1 where that is not known
+
+	isOpen bool         // it has a transaction open here
+	opened kafka.Offset // where that begins
+	// Of its markers, where it has one:
+	hasMarker        bool
+	ended            kafka.TransactionNumber // the highest
+	coordinatorEpoch int32                   // of the last
+}
+
+func (p *producer) isTransactional() bool { return p.isOpen || p.hasMarker }
+
+// hasEnded tells whether a transaction, or a later one, has its marker here. P is nil for an unknown producer.
+func (p *producer) hasEnded(number kafka.TransactionNumber) bool {
+	return p != nil && number <= p.ended
 }
 
 // A producedBatch is one batch that a producer appended.
@@ -29,13 +46,25 @@ func (b producedBatch) nextOffset() kafka.Offset {
 }
 
 func (p *producer) clone() *producer {
-	return &producer{p.epoch, append([]producedBatch(nil), p.batches...)}
+	out := *p
+	out.batches = slices.Clone(p.batches)
+	return &out
 }
 
-// add notes a batch that was appended.
+// add notes a batch or a marker that was appended.
 func (p *producer) add(b record.Batch) {
 	if epoch := b.ProducerEpoch(); epoch != p.epoch {
 		p.epoch, p.batches = epoch, nil
+	}
+	p.lastTimestamp = b.MaxTimestamp()
+	if m, ok := b.Marker(); ok {
+		p.isOpen, p.opened = false, 0
+		// A snapshot may have brought a later number than that of a marker behind it (state.at).
+		p.hasMarker, p.ended, p.coordinatorEpoch = true, max(p.ended, m.Number), m.CoordinatorEpoch
+		return
+	}
+	if b.IsTransactional() && !p.isOpen {
+		p.isOpen, p.opened = true, b.BaseOffset()
 	}
 	if len(p.batches) == batchesRemembered {
 		p.batches = append(p.batches[:0], p.batches[1:]...)
@@ -63,18 +92,24 @@ func (p *producer) check(b record.Batch) (*producedBatch, error) {
 		return nil, kafka.Errorf(
 			kerr.InvalidProducerEpoch, "epoch %d of producer %d is fenced by epoch %d", epoch, b.ProducerID(), p.epoch,
 		)
-	case epoch > p.epoch:
-		if first != 0 {
-			return nil, kafka.Errorf(kerr.OutOfOrderSequenceNumber,
-				"sequence %d begins epoch %d of producer %d; a new epoch begins at 0", first, epoch, b.ProducerID())
-		}
-	case len(p.batches) > 0:
-		if newest := p.batches[len(p.batches)-1].last; first != newest.Add(1) {
-			return nil, kafka.Errorf(kerr.OutOfOrderSequenceNumber,
-				"sequence %d of producer %d does not follow sequence %d", first, b.ProducerID(), newest)
-		}
+	case epoch > p.epoch || len(p.batches) == 0:
+		return nil, checkFirstSequence(b)
+	}
+	if newest := p.batches[len(p.batches)-1].last; first != newest.Add(1) {
+		return nil, kafka.Errorf(kerr.OutOfOrderSequenceNumber,
+			"sequence %d of producer %d does not follow sequence %d", first, b.ProducerID(), newest)
 	}
 	return nil, nil
+}
+
+// checkFirstSequence refuses a batch with which an epoch can't begin.
+func checkFirstSequence(b record.Batch) error {
+	if b.BaseSequence() == 0 {
+		return nil
+	}
+	return kafka.Errorf(kerr.OutOfOrderSequenceNumber,
+		"sequence %d begins epoch %d of producer %d; a new epoch begins at 0",
+		b.BaseSequence(), b.ProducerEpoch(), b.ProducerID())
 }
 
 // appendTime is the timestamp that the broker gave a batch, -1 with CreateTime.

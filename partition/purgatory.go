@@ -1,11 +1,11 @@
 package partition
 
 import (
+	"maps"
 	"slices"
 
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
-	"troupe/partition/record"
 )
 
 // purgatory holds the requests that wait for something to happen to the log. A caller that waits too long withdraws;
@@ -15,16 +15,19 @@ type purgatory struct {
 	commits  []waiting     // for the high watermark to reach an offset, in the order of the offsets
 	replicas []replicating // for min.insync.replicas, in the order of the entries
 	disk     []waiting     // for this replica's disk to reach an offset, in the order of the offsets (acks=1)
+	markers  []waiting     // for the high watermark to reach an offset, and for nothing else
 	moves    []waiting     // for the log start to reach an offset
 	fetches  []fetching
 	reads    []confirming // for proof that this replica still leads
+
+	joins map[kafka.ProducerID]*joining // for a transaction's coordinator
 }
 
 // A held batch is not proposed yet.
 type held struct {
-	batch  record.Batch
-	acks   kafka.Acks
+	*Produce
 	ticket Ticket
+	joined *joinAnswer // nil unless its transaction's coordinator has answered for it
 }
 
 // A replicating ticket's records are applied. It is answered once enough voters have the entry.
@@ -84,11 +87,15 @@ func (p *Partition) dismiss(err error) {
 	for _, r := range w.replicas {
 		p.answer(r.ticket, nil, err)
 	}
-	for _, other := range slices.Concat(w.commits, w.disk, w.moves) {
+	for _, other := range slices.Concat(w.commits, w.disk, w.markers, w.moves) {
 		p.answer(other.ticket, nil, err)
 	}
-	for _, h := range w.appends {
-		p.reply(h.acks, Reply{Ticket: h.ticket, Err: err})
+	var unproposed []held
+	for _, id := range slices.Sorted(maps.Keys(w.joins)) {
+		unproposed = append(unproposed, w.joins[id].batches...)
+	}
+	for _, h := range append(unproposed, w.appends...) {
+		p.reply(h.Acks, Reply{Ticket: h.ticket, Err: err})
 	}
 	for _, f := range w.fetches {
 		p.answer(f.ticket, nil, err)

@@ -27,7 +27,7 @@ var (
 // other, replicas are cut off, crash with a part of what they wrote, their disks become full, and they are replaced.
 // Whatever happens: an epoch has one leader; what was acknowledged stays where it was acknowledged; the logs are the
 // same up to what is applied, and so are the states; and a producer that repeats what was not answered is in the log
-// once.
+// once; and a consumer with read_committed sees what transactions have committed.
 //
 //	go test ./partition -run TestRandomHistories -seed 17
 func TestRandomHistories(t *testing.T) {
@@ -53,15 +53,17 @@ type history struct {
 	t *testing.T
 	r *rand.Rand
 
-	log       []consensus.Entry          // what is applied anywhere, by index less one
-	states    map[consensus.Index]string // after each entry
-	leaders   map[kafka.LeaderEpoch]uint64
-	newest    kafka.LeaderEpoch // in which anybody has served
-	seen      kafka.Offset      // the highest high watermark that a client may have seen in it, or before
-	producers []*client
-	guests    [2]record.Producer
-	acked     []ack
-	installed int // snapshots
+	log           []consensus.Entry          // what is applied anywhere, by index less one
+	states        map[consensus.Index]string // after each entry
+	leaders       map[kafka.LeaderEpoch]uint64
+	newest        kafka.LeaderEpoch // in which anybody has served
+	seen          kafka.Offset      // the highest high watermark that a client may have seen in it, or before
+	producers     []*client
+	guests        [2]record.Producer
+	transactors   [2]transactor
+	transactional int // batches that checkCommitted has looked at
+	acked         []ack
+	installed     int // snapshots
 }
 
 // A client is an idempotent producer that sends a batch again until it has an answer.
@@ -93,6 +95,7 @@ func newHistory(t *testing.T, seed uint64) *history {
 	}
 	for i := range s.guests {
 		s.guests[i].ID = firstGuest + kafka.ProducerID(i)
+		s.transactors[i] = transactor{record.Producer{ID: 2*firstGuest + kafka.ProducerID(i)}, 1, i == 0}
 	}
 	for _, h := range s.nodes {
 		h.o.Config.SegmentBytes = 2000
@@ -132,7 +135,7 @@ func (s *history) step() {
 		if leader := s.leaders[s.newest]; leader != 0 && s.r.IntN(4) > 0 {
 			h = s.node(leader)
 		}
-		if s.r.IntN(4) == 0 {
+		if s.r.IntN(2) == 0 {
 			s.visit(h)
 			return
 		}
@@ -330,10 +333,12 @@ func (s *history) visit(h *harness) {
 		return
 	}
 	g := &s.guests[s.r.IntN(len(s.guests))]
-	switch s.r.IntN(8) {
-	case 0:
+	switch n := s.r.IntN(24); {
+	case n >= 8:
+		s.transact(h)
+	case n == 0:
 		_ = h.p.propose(command(forgetProducer, int64(g.ID)))
-	case 1:
+	case n == 1:
 		g.Epoch, g.Sequence = g.Epoch+1, 0
 		fallthrough
 	default:
@@ -358,6 +363,7 @@ func (s *history) take(h *harness) {
 		h.reset, h.behind = false, consensus.Index(len(s.log)) // until then its state is not that of others
 	}
 	s.checkLog(h)
+	s.checkCommitted(h)
 	if l := e.Leadership; l != nil && l.Leader == h.o.RaftID {
 		if was := s.leaders[l.Epoch]; was != 0 && was != l.Leader {
 			s.t.Fatalf("epoch %d is led by %d and by %d", l.Epoch, was, l.Leader)
@@ -533,6 +539,6 @@ func (s *history) check() {
 				a.seq, a.producer, a.base, got, ok)
 		}
 	}
-	s.t.Logf("%d entries, %d epochs, %d acknowledgements, %d snapshots",
-		len(s.log), len(s.leaders), len(s.acked), s.installed)
+	s.t.Logf("%d entries, %d epochs, %d acknowledgements, %d snapshots, %d reads in transactions",
+		len(s.log), len(s.leaders), len(s.acked), s.installed, s.transactional)
 }

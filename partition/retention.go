@@ -112,10 +112,19 @@ func (p *Partition) expired(now time.Time) kafka.Offset {
 	return to
 }
 
+// endedKeptMin is how long a producer with a marker is remembered at least. Its number has to outlive every question
+// for that marker that is still on its way.
+const endedKeptMin = 15 * time.Minute
+
 func (p *Partition) forgetProducers(now time.Time) {
 	var silent []int64
 	for _, id := range slices.Sorted(maps.Keys(p.state.producers)) {
-		if at, ok := p.active[id]; ok && p.appending[id] == nil && now.Sub(at) > p.o.Config.ProducerExpiry {
+		isBusy := p.appending[id] != nil || p.waiting.joins[id] != nil || p.state.producers[id].isOpen
+		expiry := p.o.Config.ProducerExpiry
+		if p.state.producers[id].hasMarker {
+			expiry = max(expiry, endedKeptMin)
+		}
+		if at, ok := p.active[id]; ok && !isBusy && now.Sub(at) > expiry {
 			silent = append(silent, int64(id))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/datadriven"
+	"github.com/twmb/franz-go/pkg/kerr"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"troupe/partition/consensus"
@@ -21,9 +22,11 @@ import (
 // command; below it stands what came of it. `go test ./partition -rewrite` writes what comes of it now; the difference
 // is what has to be read.
 //
-//	produce [producer=N epoch=N seq=N] [count=N] [size=N] [ts=MS] [acks=all|1|0] [behind]
-//	fetch offset=N [wait] [epoch=N] [last=EPOCH] [max=BYTES]    end-fetch ticket=N
-//	list ts=N    epoch-end epoch=N    delete-records before=N    retain    shrink    idle
+//	produce [producer=N epoch=N seq=N] [count=N] [size=N] [ts=MS] [acks=all|1|0] [behind] [transactional]
+//	joined [number=N]    (answers the last Join; without a number it has timed out)
+//	end producer=N number=N [commit]
+//	fetch offset=N [wait] [epoch=N] [last=EPOCH] [max=BYTES] [committed]    end-fetch ticket=N
+//	list ts=N [committed]    epoch-end epoch=N    delete-records before=N    retain    shrink    idle
 //	sync         everything that was written is durable now
 //	advance MS   restart [keep=checkpoint|nothing]    config NAME=N    state
 //
@@ -55,6 +58,7 @@ type harness struct {
 	waiting []*LogWrite
 	send    func([]*pb.Message) // where not nil, takes what goes to other replicas
 	ticket  Ticket
+	join    *Join // that was asked last
 	said    []string
 	asleep  bool            // as it has said
 	checked int             // entries that a test has looked at
@@ -112,20 +116,34 @@ func (h *harness) do(d *datadriven.TestData) {
 		return or
 	}
 	h.ticket++
+	isolation := kafka.ReadUncommitted
+	if d.HasArg("committed") {
+		isolation = kafka.ReadCommitted
+	}
 	switch d.Cmd {
+	case "joined":
+		if d.HasArg("number") {
+			h.p.Joined(h.join, &Joined{kafka.TransactionNumber(number("number", 0))}, nil)
+		} else {
+			h.p.Joined(h.join, nil, kerr.RequestTimedOut)
+		}
+	case "end":
+		h.p.Ask(h.now, &EndTransaction{Ending{
+			ProducerID: kafka.ProducerID(number("producer", 0)), Number: kafka.TransactionNumber(number("number", 0)),
+			Commit: d.HasArg("commit"),
+		}}, h.ticket)
 	case "produce":
 		h.produce(d, number)
 	case "fetch":
 		h.p.Ask(h.now, &Fetch{
 			Offset: kafka.Offset(number("offset", 0)), MaxBytes: int(number("max", 1<<20)), Wait: d.HasArg("wait"),
 			LeaderEpoch:      kafka.LeaderEpoch(number("epoch", -1)),
-			LastFetchedEpoch: kafka.LeaderEpoch(number("last", -1)),
+			LastFetchedEpoch: kafka.LeaderEpoch(number("last", -1)), Isolation: isolation,
 		}, h.ticket)
 	case "end-fetch":
 		h.p.EndFetch(Ticket(number("ticket", 0)))
 	case "list":
-		h.p.Ask(h.now, &ListOffsets{Timestamp: number("ts", 0), LeaderEpoch: kafka.LeaderEpoch(number("epoch", -1))},
-			h.ticket)
+		h.p.Ask(h.now, &ListOffsets{number("ts", 0), kafka.LeaderEpoch(number("epoch", -1)), isolation}, h.ticket)
 	case "epoch-end":
 		h.p.Ask(h.now,
 			&OffsetForLeaderEpoch{CurrentEpoch: kafka.NoEpoch, Epoch: kafka.LeaderEpoch(number("epoch", 0))}, h.ticket)
@@ -159,6 +177,7 @@ func (h *harness) do(d *datadriven.TestData) {
 			c.RetentionMillis)
 		c.SegmentBytes, c.SegmentMillis = number("segment-bytes", c.SegmentBytes), number("segment-ms", c.SegmentMillis)
 		c.MinInsyncReplicas = int(number("min-insync", int64(c.MinInsyncReplicas)))
+		c.ProducerExpiry = time.Duration(number("expiry-ms", c.ProducerExpiry.Milliseconds())) * time.Millisecond
 		c.LogAppendTime = number("log-append-time", 0) == 1
 		h.o.Config = c
 		h.p.Configure(c)
@@ -172,7 +191,7 @@ func (h *harness) do(d *datadriven.TestData) {
 }
 
 func (h *harness) produce(d *datadriven.TestData, number func(string, int64) int64) {
-	b := record.Builder{}
+	b := record.Builder{Transactional: d.HasArg("transactional")}
 	if d.HasArg("producer") {
 		b.Producer = &record.Producer{
 			ID: kafka.ProducerID(number("producer", 0)), Epoch: kafka.ProducerEpoch(number("epoch", 0)),
@@ -265,6 +284,9 @@ func (h *harness) turn() {
 		}
 		h.say("%s", line)
 	}
+	for _, h.join = range e.Joins {
+		h.say("ask the coordinator of producer %d", h.join.ProducerID)
+	}
 	for _, l := range e.Lookups {
 		h.say("%d: %s", l.Ticket, describeLookup(l))
 	}
@@ -347,6 +369,12 @@ func describe(r Reply) string {
 		for _, b := range a.Batches {
 			out += fmt.Sprintf(", batch %d-%d", b.BaseOffset(), b.LastOffset())
 		}
+		if a.LastStableOffset != a.HighWatermark {
+			out += fmt.Sprintf(", stable %d", a.LastStableOffset)
+		}
+		for _, t := range a.Aborted {
+			out += fmt.Sprintf(", producer %d aborted from %d", t.ProducerID, t.FirstOffset)
+		}
 		if a.Cold != nil {
 			out += fmt.Sprintf(", store [%d, %d)", a.Cold.From, a.Cold.To)
 		}
@@ -357,6 +385,10 @@ func describe(r Reply) string {
 		out = fmt.Sprintf("offset %d, timestamp %d, epoch %d", a.Offset, a.Timestamp, a.LeaderEpoch)
 	case *EpochEnd:
 		out = fmt.Sprintf("epoch %d ends at %d", a.Epoch, a.End)
+	case nil:
+		if r.Err == nil {
+			out = "done"
+		}
 	case *LogStart:
 		out = fmt.Sprintf("log start %d", a.Offset)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"troupe/partition/consensus"
 	"troupe/partition/kafka"
+	"troupe/partition/metadata"
 )
 
 // A Snapshotted message is a snapshot for another replica, which has to begin with it because the log does not hold any
@@ -70,6 +71,10 @@ func (s *state) begin() kafka.Offset {
 //     and these come again.
 //   - If none remain, a batch after i has made the producer known, or it was forgotten after i. Either comes again.
 //
+// A transaction is open where it began before begins and is open still. One that has ended since opens with its first
+// batch after i, which is early enough for the records that the log has. A producer that has had a marker stays without
+// batches too, with its newest epoch and number: that marker may lie before i.
+//
 // The configuration is the newest: raft passes over the entries up to its index.
 func (s *state) at(i consensus.Index, t consensus.Term, begins kafka.Offset) *state {
 	out := newState()
@@ -77,14 +82,16 @@ func (s *state) at(i consensus.Index, t consensus.Term, begins kafka.Offset) *st
 	out.lastAppendMillis, out.configuration, out.rows = s.lastAppendMillis, s.configuration, s.rows
 	out.epochs = []epochStart{{kafka.LeaderEpoch(t), begins}}
 	for id, p := range s.producers {
-		n := 0
-		for n < len(p.batches) && p.batches[n].base < begins {
-			n++
+		then := p.clone()
+		then.batches = slices.DeleteFunc(then.batches, func(b producedBatch) bool { return b.base >= begins })
+		if then.opened >= begins {
+			then.isOpen, then.opened = false, 0
 		}
-		if n > 0 {
-			out.producers[id] = &producer{p.epoch, append([]producedBatch(nil), p.batches[:n]...)}
+		if len(then.batches) > 0 || then.isTransactional() {
+			out.producers[id] = then
 		}
 	}
+	out.findOpen()
 	return out
 }
 
@@ -105,8 +112,12 @@ func (p *Partition) snapshot() (consensus.Snapshot, bool) {
 	terms := consensus.Terms{{Term: p.replica.Terms().Of(i), Start: i}}
 	s := p.state.at(i, terms[0].Term, begins)
 	s.snapshotPrint = p.replica.Print(i)
+	format := byte(stateFormat)
+	if p.o.Level != nil && p.o.Level() < metadata.TransactionLevel && !s.hasTransactions() { // the view may be late
+		format = formatBeforeTransactions
+	}
 	return consensus.Snapshot{
-		Index: i, Term: terms[0].Term, Configuration: p.state.configuration, State: s.encode(terms),
+		Index: i, Term: terms[0].Term, Configuration: p.state.configuration, State: s.encodeAs(format, terms),
 	}, true
 }
 

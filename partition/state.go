@@ -3,6 +3,7 @@ package partition
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"sort"
 
 	"troupe/partition/consensus"
@@ -20,6 +21,7 @@ type state struct {
 	epochs           []epochStart
 	segments         []segment
 	producers        map[kafka.ProducerID]*producer
+	open             []kafka.Offset // where the producers' open transactions begin, in ascending order
 	configuration    consensus.Configuration
 	// rows is where the log ended that the machine's rows beside the newest snapshot are from.
 	rows Position
@@ -61,13 +63,8 @@ func (s *state) apply(c *Config, e consensus.Entry) (out appliedEntry, err error
 		if b.IsLogAppendTime() {
 			s.lastAppendMillis = max(s.lastAppendMillis, b.MaxTimestamp())
 		}
-		if id := b.ProducerID(); id != kafka.NoProducer && !b.IsControl() {
-			p := s.producers[id]
-			if p == nil {
-				p = &producer{epoch: b.ProducerEpoch()}
-				s.producers[id] = p
-			}
-			p.add(b)
+		if b.ProducerID() != kafka.NoProducer {
+			s.noteProducer(b)
 		}
 	case consensus.Command:
 		if out.logStart, err = s.command(e); err != nil {
@@ -80,6 +77,33 @@ func (s *state) apply(c *Config, e consensus.Entry) (out appliedEntry, err error
 	}
 	s.applied = e.Index
 	return out, nil
+}
+
+// noteProducer notes a producer's batch or marker. The last stable offset changes with it.
+func (s *state) noteProducer(b record.Batch) {
+	p := s.producers[b.ProducerID()]
+	if p == nil {
+		p = &producer{}
+		s.producers[b.ProducerID()] = p
+	}
+	wasOpen, opened := p.isOpen, p.opened
+	switch p.add(b); {
+	case p.isOpen && !wasOpen:
+		s.open = append(s.open, p.opened)
+	case wasOpen && !p.isOpen:
+		i, _ := slices.BinarySearch(s.open, opened)
+		s.open = slices.Delete(s.open, i, i+1)
+	}
+}
+
+// findOpen sets open by the producers.
+func (s *state) findOpen() {
+	for _, p := range s.producers {
+		if p.isOpen {
+			s.open = append(s.open, p.opened)
+		}
+	}
+	slices.Sort(s.open)
 }
 
 // beginEpoch notes where a leader's epoch begins. As in Kafka's cache, an epoch that ended where it began makes room
@@ -99,7 +123,7 @@ func (s *state) beginEpoch(epoch kafka.LeaderEpoch) {
 const (
 	commandHeader  = 9
 	moveLogStart   = 1 // offset i64
-	forgetProducer = 2 // any number of producer ids i64
+	forgetProducer = 2 // any number of producer ids i64, none of which has a transaction open
 )
 
 func command(kind byte, numbers ...int64) []byte {
@@ -169,9 +193,22 @@ func (s *state) epochAt(o kafka.Offset) kafka.LeaderEpoch {
 	return s.epochs[n-1].epoch
 }
 
-// readable is the offset up to which a reader may see the log (KIP-98). There are no transactions: all that is
-// committed is stable.
-func (s *state) readable(kafka.IsolationLevel) kafka.Offset { return s.highWatermark }
+// readable is the offset up to which a reader may see the log: the high watermark, or the last stable offset (KIP-98).
+// As in Kafka that is not below the log start, though a transaction may be open from further back.
+func (s *state) readable(isolation kafka.IsolationLevel) kafka.Offset {
+	if isolation == kafka.ReadCommitted {
+		return max(s.firstOpen(), s.logStart)
+	}
+	return s.highWatermark
+}
+
+// firstOpen is where the oldest open transaction begins; the high watermark where none is open.
+func (s *state) firstOpen() kafka.Offset {
+	if len(s.open) > 0 {
+		return s.open[0]
+	}
+	return s.highWatermark
+}
 
 // endOf returns the largest epoch at or below e and the offset at which it ended, as Kafka's
 // LeaderEpochFileCache.endOffsetFor: logEnd for the newest epoch, -1 and -1 for an epoch that is newer or lies before

@@ -61,6 +61,12 @@ type Reader interface {
 	// would exceed maxBytes. The first batch is returned even where it exceeds maxBytes (KIP-74).
 	Read(p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, dst []byte) ([]byte, error)
 
+	// ReadCommitted is Read for a consumer that leaves aborted records out. It also returns the aborted transactions
+	// among the batches, as AbortedBelow does. Both are of one moment: retention can't take the markers in between.
+	ReadCommitted(
+		p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, dst []byte,
+	) ([]byte, []AbortedTransaction, error)
+
 	// SeekTimestamp returns where to begin reading in search of the first record of [from, to) whose timestamp is ts or
 	// later, in milliseconds since 1970. The answer lies in [from, to], and no such record lies in [from, answer). It
 	// may be too early by a few batches.
@@ -97,6 +103,7 @@ type Damage struct {
 	// Next is the offset after the entry's records; 0 where it is no batch.
 	Next kafka.Offset
 	// Batch is the entry where it is a batch of which only the records are damaged, and else nil. Its header is whole.
+	// A marker is never given: its record is needed too.
 	Batch record.Batch
 	Err   error // says where the entry lies
 }

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"iter"
 	"slices"
 	"sort"
 	"sync/atomic"
@@ -42,7 +43,8 @@ type tail struct {
 	budget  *Tails
 	batches []record.Batch
 	indexes []consensus.Index
-	added   []int64 // when, in nanoseconds since 1970
+	added   []int64     // when, in nanoseconds since 1970
+	aborts  []tailAbort // of the markers among the batches
 	bytes   int64
 	slab    []byte // to which small batches are copied; see toSlab
 	// fetched is the offset behind the furthest batch that was read from here. overflows says that the batch which a
@@ -51,9 +53,18 @@ type tail struct {
 	overflows bool
 }
 
+// A tailAbort is what the marker at an offset has aborted.
+type tailAbort struct {
+	offset kafka.Offset
+	Abort
+}
+
 // add appends a batch, and drops the oldest ones for which there is no room.
 func (t *tail) add(now time.Time, index consensus.Index, b record.Batch, leads bool) {
 	t.batches, t.indexes, t.added = append(t.batches, b), append(t.indexes, index), append(t.added, now.UnixNano())
+	if a, ok := AbortOf(b); ok {
+		t.aborts = append(t.aborts, tailAbort{b.BaseOffset(), a})
+	}
 	t.bytes += int64(len(b))
 	t.budget.used.Add(int64(len(b)))
 	bytesMax := int64(followerTailBytesMax)
@@ -98,13 +109,16 @@ func (p *Partition) Release() { p.tail.drop(len(p.tail.batches)) }
 // drop lets go of the n oldest batches.
 func (t *tail) drop(n int) {
 	for _, b := range t.batches[:n] {
+		if len(t.aborts) > 0 && t.aborts[0].offset == b.BaseOffset() {
+			t.aborts = t.aborts[1:]
+		}
 		t.bytes -= int64(len(b))
 		t.budget.used.Add(-int64(len(b)))
 	}
 	clear(t.batches[:n])
 	t.batches, t.indexes, t.added = t.batches[n:], t.indexes[n:], t.added[n:]
 	if len(t.batches) == 0 {
-		t.batches, t.indexes, t.added, t.slab, t.overflows = nil, nil, nil, nil, false
+		t.batches, t.indexes, t.added, t.aborts, t.slab, t.overflows = nil, nil, nil, nil, nil, false
 	}
 }
 
@@ -126,4 +140,15 @@ func (t *tail) read(o, upto kafka.Offset, maxBytes, maxBatches int) (batches []r
 		t.fetched = max(t.fetched, t.batches[to-1].NextOffset())
 	}
 	return append([]record.Batch(nil), t.batches[from:to]...), true
+}
+
+// abortsFrom walks over what the markers from an offset on have aborted.
+func (t *tail) abortsFrom(o kafka.Offset) iter.Seq[Abort] {
+	return func(yield func(Abort) bool) {
+		for _, a := range t.aborts[sort.Search(len(t.aborts), func(i int) bool { return t.aborts[i].offset >= o }):] {
+			if !yield(a.Abort) {
+				return
+			}
+		}
+	}
 }

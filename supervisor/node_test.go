@@ -2,13 +2,11 @@ package supervisor_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"troupe/supervisor"
@@ -285,20 +283,5 @@ func TestGroupLag(t *testing.T) {
 		if time.Now().After(deadline) {
 			t.Fatalf("the offsets of a deleted topic are left: %v", offsets)
 		}
-	}
-}
-
-// A transactional producer is told once and for all that there are no transactions.
-func TestTransactionsAreRefused(t *testing.T) {
-	n := troupetest.Start(t)
-	c := client(t, n, kgo.TransactionalID("tx"))
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
-	err := c.BeginTransaction()
-	if err == nil {
-		err = c.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("x")}).FirstErr()
-	}
-	if !errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
-		t.Errorf("error %v", err)
 	}
 }

@@ -7,9 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// metadataVersion is the level of Kafka's metadata.version feature that tools are told: that of 4.3 (KIP-778).
-const metadataVersion = 30
-
 // ApiVersions, versions 0-4. v1 throttle time. v3 flexible; names of client software, features (KIP-511, KIP-584). v4
 // features with minimum version 0. A version that is not served gets the answer of version 0 with UNSUPPORTED_VERSION,
 // from which the client learns what is.
@@ -31,15 +28,19 @@ func apiVersions(r *Request) {
 		r.refuse(response, &response.ErrorCode, kerr.InvalidRequest)
 		return
 	}
-	// What clients choose by: groups of KIP-848, share groups and KIP-890's transactions are not named, so they do
-	// without. Kafka leaves features out whose level is 0.
-	response.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{
-		{Name: "metadata.version", MinVersion: 7, MaxVersion: metadataVersion},
+	features, epoch := r.image().Features()
+	response.FinalizedFeaturesEpoch = epoch
+	for _, f := range features {
+		if f.Min > 0 || r.Version >= 4 { // earlier clients can't read that (KAFKA-17011)
+			response.SupportedFeatures = append(response.SupportedFeatures,
+				kmsg.ApiVersionsResponseSupportedFeature{Name: f.Name, MinVersion: f.Min, MaxVersion: f.Max})
+		}
+		if f.Finalized > 0 {
+			response.FinalizedFeatures = append(response.FinalizedFeatures, kmsg.ApiVersionsResponseFinalizedFeature{
+				Name: f.Name, MinVersionLevel: f.Finalized, MaxVersionLevel: f.Finalized,
+			})
+		}
 	}
-	response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{
-		{Name: "metadata.version", MinVersionLevel: metadataVersion, MaxVersionLevel: metadataVersion},
-	}
-	response.FinalizedFeaturesEpoch = 0
 	r.respond(response)
 }
 

@@ -29,7 +29,7 @@ const (
 	transactionalIDs = kmsg.ACLResourceTypeTransactionalId
 )
 
-// APIs returns the table, by key. The versions are those of Apache Kafka 4.3.1.
+// APIs returns the table, by key. The versions are those of Apache Kafka 4.3.1, and for transactions of 4.4.0.
 func APIs() []API {
 	return []API{
 		{kmsg.Produce, 0, 3, 13, topics, kmsg.ACLOperationWrite, produce},
@@ -51,6 +51,11 @@ func APIs() []API {
 		{kmsg.DeleteRecords, 0, 0, 2, topics, kmsg.ACLOperationDelete, deleteRecords},
 		{kmsg.InitProducerID, 0, 0, 5, cluster, kmsg.ACLOperationIdempotentWrite, initProducerID},
 		{kmsg.OffsetForLeaderEpoch, 2, 2, 4, topics, kmsg.ACLOperationDescribe, offsetForLeaderEpoch},
+		{kmsg.AddPartitionsToTxn, 0, 0, 5, transactionalIDs, kmsg.ACLOperationWrite, addPartitionsToTxn},
+		{kmsg.AddOffsetsToTxn, 0, 0, 4, transactionalIDs, kmsg.ACLOperationWrite, addOffsetsToTxn},
+		{kmsg.EndTxn, 0, 0, 5, transactionalIDs, kmsg.ACLOperationWrite, endTxn},
+		{kmsg.WriteTxnMarkers, 1, 1, 2, cluster, kmsg.ACLOperationAlter, writeTxnMarkers},
+		{kmsg.TxnOffsetCommit, 0, 0, 6, transactionalIDs, kmsg.ACLOperationWrite, txnOffsetCommit},
 		{kmsg.DescribeConfigs, 1, 1, 4, topics, kmsg.ACLOperationDescribeConfigs, describeConfigs},
 		{kmsg.AlterConfigs, 0, 0, 2, topics, kmsg.ACLOperationAlterConfigs, alterConfigs},
 		{kmsg.DescribeLogDirs, 1, 1, 5, cluster, kmsg.ACLOperationDescribe, describeLogDirs},
@@ -62,8 +67,11 @@ func APIs() []API {
 		{kmsg.ListPartitionReassignments, 0, 0, 0, cluster, kmsg.ACLOperationDescribe, listPartitionReassignments},
 		{kmsg.OffsetDelete, 0, 0, 0, groups, kmsg.ACLOperationDelete, offsetDelete},
 		{kmsg.DescribeQuorum, 0, 0, 2, cluster, kmsg.ACLOperationDescribe, describeQuorum},
+		{kmsg.UpdateFeatures, 0, 0, 2, cluster, kmsg.ACLOperationAlter, updateFeatures},
 		{kmsg.DescribeCluster, 0, 0, 2, cluster, kmsg.ACLOperationDescribe, describeCluster},
+		{kmsg.DescribeProducers, 0, 0, 0, topics, kmsg.ACLOperationRead, describeProducers},
 		{kmsg.UnregisterBroker, 0, 0, 0, cluster, kmsg.ACLOperationAlter, unregisterBroker},
+		{kmsg.DescribeTransactions, 0, 0, 0, transactionalIDs, kmsg.ACLOperationDescribe, describeTransactions},
 		{kmsg.ListTransactions, 0, 0, 2, transactionalIDs, kmsg.ACLOperationDescribe, listTransactions},
 		{kmsg.ListConfigResources, 0, 0, 1, cluster, kmsg.ACLOperationDescribeConfigs, listConfigResources},
 		{kmsg.DescribeTopicPartitions, 0, 0, 0, topics, kmsg.ACLOperationDescribe, describeTopicPartitions},

@@ -169,9 +169,6 @@ func (d *Decoder) validate(r *Request, p *kmsg.ProduceRequest) {
 			limits.BlamesOne = blamed >= record.RefusalsMax // a hundred packed bytes may be answered with 40 kB
 			b, err := record.Validate(t.Partitions[j].Records, limits, r.Received.UnixMilli())
 			blamed += len(record.RecordErrors(err))
-			if isTransactional(t.Partitions[j].Records) {
-				err = errNoTransactions
-			}
 			r.batches = append(r.batches, checkedBatch{b, err})
 		}
 	}
@@ -197,11 +194,6 @@ func (d *Decoder) copyOut(r *Request, p *kmsg.ProduceRequest) {
 			t.Partitions[j] = kmsg.ProduceRequestTopicPartition{Partition: t.Partitions[j].Partition}
 		}
 	}
-}
-
-// isTransactional looks at bytes that may be no batch.
-func isTransactional(records []byte) bool {
-	return len(records) >= record.HeaderSize && record.Batch(records).IsTransactional()
 }
 
 func limitsOf(c config.Topic) record.Limits {

@@ -151,7 +151,7 @@ func (f *fetching) heard(p *fetchPart, answer *partition.Fetched, err error) {
 	if answer != nil {
 		all := *answer // others may hold it
 		if p.preferred != kafka.NoBroker {
-			all.Batches, all.Cold = nil, nil
+			all.Batches, all.Aborted, all.Cold = nil, nil, nil
 		}
 		if p.answer != nil {
 			// What comes next has left the memory meanwhile: the next fetch gets it.
@@ -159,10 +159,18 @@ func (f *fetching) heard(p *fetchPart, answer *partition.Fetched, err error) {
 				all.Cold, f.enough = nil, true
 			}
 			all.Batches = slices.Concat(p.answer.Batches, all.Batches)
+			all.Aborted = mergeAborted(p.answer.Aborted, all.Aborted)
 		}
 		p.answer = &all
 	}
 	f.maybePick()
+}
+
+// mergeAborted returns the aborted transactions of two answers, each once: clients end one at each of its producer's
+// markers, and would leave out the next transaction's records for a second mention.
+func mergeAborted(first, second []partition.AbortedTransaction) []partition.AbortedTransaction {
+	offset := func(a partition.AbortedTransaction) kafka.Offset { return a.FirstOffset }
+	return onlyOnce(slices.Concat(first, second), offset)
 }
 
 // maybePick ends the first phase where there is enough to answer, or nothing to wait for. An error of a partition is
@@ -299,7 +307,7 @@ func (f *fetching) read(p *fetchPart, cold partition.ColdRead, limit int, first 
 		case got.Cold != nil: // the replica has what its store does not show
 			p.err = kerr.KafkaStorageError
 		case first || got.Bytes() <= limit: // the store gives one batch, however large
-			p.batches, f.r.Buffers = got.Batches, append(f.r.Buffers, got.Buffer)
+			p.batches, p.answer.Aborted, f.r.Buffers = got.Batches, got.Aborted, append(f.r.Buffers, got.Buffer)
 		}
 	})
 }
@@ -332,7 +340,9 @@ func (p *fetchPart) respond(r *Request) *fetchedPartition {
 		a.highWatermark, a.lastStable = p.answer.HighWatermark, p.answer.LastStableOffset
 		a.logStart = p.answer.LogStartOffset
 		a.divergingEpoch, a.divergingEnd = p.answer.DivergingEpoch, p.answer.DivergingEnd
-		a.aborted = p.answer.Aborted
+		if len(p.batches) > 0 {
+			a.aborted = p.answer.Aborted
+		}
 		a.committed = kafka.IsolationLevel(r.Body.(*kmsg.FetchRequest).IsolationLevel) == kafka.ReadCommitted
 		a.batches, a.preferred = p.batches, p.preferred
 	}

@@ -9,11 +9,11 @@ import (
 	"troupe/actors/coordinator"
 	"troupe/partition/controller"
 	"troupe/partition/kafka"
-	"troupe/partition/metadata"
 )
 
-// The kinds of keys that FindCoordinator knows, and that no machine serves yet.
+// The kinds of keys that FindCoordinator knows. No machine serves shares yet.
 const (
+	groupKey       = 0
 	transactionKey = 1
 	shareKey       = 2
 )
@@ -26,9 +26,28 @@ func findCoordinator(r *Request) {
 	if r.Version < 4 {
 		keys = []string{q.CoordinatorKey}
 	}
-	kind := r.env.machineOf(q.CoordinatorType)
+	kind, err := r.machineFor(q.CoordinatorType)
+	r.withTopicOf(kind, func() { respondCoordinators(r, keys, kind, err) })
+}
+
+// machineFor returns the kind of machine that has keys of a type, or why there is none.
+func (r *Request) machineFor(keyType int8) (*coordinator.Kind, error) {
+	switch kind := r.env.machineOf(keyType); {
+	case keyType == transactionKey && r.checkTransactions() != nil:
+		return nil, r.checkTransactions()
+	case kind != nil:
+		return kind, nil
+	case keyType == shareKey:
+		return nil, kafka.Errorf(kerr.InvalidRequest, "share groups are not served yet")
+	}
+	return nil, kafka.Errorf(kerr.InvalidRequest, "there are no coordinators of kind %d", keyType)
+}
+
+// withTopicOf makes the topic of a kind of machine where it is missing, and calls next, whether that has worked or not.
+// The kind may be nil.
+func (r *Request) withTopicOf(kind *coordinator.Kind, next func()) {
 	if kind == nil || r.image().Topic(kind.Topic) != nil {
-		respondCoordinators(r, q, keys)
+		next()
 		return
 	}
 	create := &controller.CreateInternalTopic{
@@ -36,22 +55,26 @@ func findCoordinator(r *Request) {
 	}
 	r.askController(create, func(value any, err error) {
 		if err != nil {
-			respondCoordinators(r, q, keys)
+			next()
 			return
 		}
-		r.await([]kafka.TopicID{value.(kafka.TopicID)}, nil, createWithin,
-			func(error) { respondCoordinators(r, q, keys) })
+		r.await([]kafka.TopicID{value.(kafka.TopicID)}, nil, createWithin, func(error) { next() })
 	})
 }
 
-func respondCoordinators(r *Request, q *kmsg.FindCoordinatorRequest, keys []string) {
+func respondCoordinators(r *Request, keys []string, kind *coordinator.Kind, refusal error) {
 	response := kmsg.NewPtrFindCoordinatorResponse()
 	for _, key := range keys {
 		c := kmsg.NewFindCoordinatorResponseCoordinator()
 		c.Key, c.NodeID, c.Port = key, int32(kafka.NoBroker), -1
-		b, err := coordinatorOf(r, q.CoordinatorType, key)
-		if b != nil {
-			c.NodeID, c.Host, c.Port = int32(b.ID), b.Host, b.Port
+		err := refusal
+		if err == nil {
+			_, l, ok := r.view.CoordinatorOf(kind.Topic, key)
+			if b := r.advertised(r.image(), l.Broker); ok && b != nil {
+				c.NodeID, c.Host, c.Port = int32(b.ID), b.Host, b.Port
+			} else {
+				err = kerr.CoordinatorNotAvailable
+			}
 		}
 		c.ErrorCode, c.ErrorMessage = r.errCode(err), kafka.Message(err)
 		response.Coordinators = append(response.Coordinators, c)
@@ -72,23 +95,4 @@ func (e *Env) machineOf(keyType int8) *coordinator.Kind {
 		return nil
 	}
 	return &e.Machines[i]
-}
-
-func coordinatorOf(r *Request, keyType int8, key string) (*metadata.Broker, error) {
-	kind := r.env.machineOf(keyType)
-	switch {
-	case kind != nil:
-	case keyType == transactionKey:
-		return nil, errNoTransactions
-	case keyType == shareKey:
-		return nil, kafka.Errorf(kerr.InvalidRequest, "share groups are not served yet")
-	default:
-		return nil, kafka.Errorf(kerr.InvalidRequest, "there are no coordinators of kind %d", keyType)
-	}
-	_, l, ok := r.view.CoordinatorOf(kind.Topic, key)
-	b := r.advertised(r.image(), l.Broker)
-	if !ok || b == nil {
-		return nil, kerr.CoordinatorNotAvailable
-	}
-	return b, nil
 }

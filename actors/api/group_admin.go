@@ -7,54 +7,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/actors/messages"
 	"troupe/partition/group"
 	"troupe/partition/kafka"
 	"troupe/partition/metadata"
 )
 
-// ListGroups, versions 0-5. v1 throttle time. v3 flexible. v4 states (KIP-518). v5 types (KIP-848). Every partition of
-// the offsets topic that is coordinated here is asked; where clients know one address for all nodes, every one there
-// is. A partition without a coordinator has groups that nobody else lists then: the client, which is told so, asks
-// again.
+// ListGroups, versions 0-5. v1 throttle time. v3 flexible. v4 states (KIP-518). v5 types (KIP-848).
 func listGroups(r *Request) {
 	q := r.Body.(*kmsg.ListGroupsRequest)
 	response := kmsg.NewPtrListGroupsResponse()
-	var coordinators []messages.Leader
-	if t := r.image().Topic(metadata.OffsetsTopic); t != nil {
-		for _, p := range t.Partitions {
-			switch l, ok := r.view.LeaderOf(p.Number); {
-			case ok && (l.Broker == r.env.Broker || r.env.Single != nil) && l.Coordinator != nil:
-				coordinators = append(coordinators, l)
-			case r.env.Single != nil:
-				r.refuse(response, &response.ErrorCode, kerr.CoordinatorNotAvailable)
-				return
-			}
+	r.askAllMachines(metadata.OffsetsTopic, &group.List{}, func(value any) {
+		if listed, ok := value.(*kmsg.ListGroupsResponseGroup); ok && isListed(q, listed) {
+			response.Groups = append(response.Groups, *listed)
 		}
-	}
-	for _, l := range coordinators {
-		r.ask(l.Coordinator, func(to messages.ReplyTo) any {
-			return &messages.CoordinateAll{Body: &group.List{}, Broker: r.env.Broker, Reply: to}
-		}, func(value any, err error) {
-			groups, _ := value.([]any)
-			for _, g := range groups {
-				if listed, ok := g.(*kmsg.ListGroupsResponseGroup); ok && isListed(q, listed) {
-					response.Groups = append(response.Groups, *listed)
-				}
-			}
-			switch {
-			case err == nil || response.ErrorCode != 0:
-			case kafka.Code(err) != kerr.NotCoordinator.Code:
-				response.ErrorCode = r.errCode(err)
-			case r.env.Single != nil:
-				response.ErrorCode = r.errCode(kerr.CoordinatorNotAvailable)
-			}
-		})
-	}
-	r.whenAnswered(func() {
+	}, func(err error) {
 		slices.SortFunc(response.Groups,
 			func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
-		r.respond(response)
+		r.refuse(response, &response.ErrorCode, err)
 	})
 }
 

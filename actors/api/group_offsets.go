@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -16,7 +17,19 @@ import (
 // flexible. v9 errors of new groups (KIP-848). v10 topic ids (KIP-848). Offsets are kept with the topic's name and id
 // and the partition's number, as this node knows them; what is committed for a topic that does not exist is refused.
 func offsetCommit(r *Request) {
-	q := r.Body.(*kmsg.OffsetCommitRequest)
+	r.commitOffsets(r.Body.(*kmsg.OffsetCommitRequest), nil, func(answers []kmsg.OffsetCommitResponseTopic) {
+		r.respond(&kmsg.OffsetCommitResponse{Topics: answers})
+	})
+}
+
+// commitOffsets has the group commit offsets, in a transaction where that is not nil. Done gets the answers by topic.
+func (r *Request) commitOffsets(
+	q *kmsg.OffsetCommitRequest, transaction *group.Transaction, done func([]kmsg.OffsetCommitResponseTopic),
+) {
+	var unserved error
+	if transaction != nil {
+		unserved = r.checkTransactions()
+	}
 	known := *q
 	known.Topics = nil
 	var numbers []kafka.PartitionNumber // of the known topics' partitions
@@ -26,11 +39,11 @@ func offsetCommit(r *Request) {
 		t := q.Topics[i]
 		answers[i] = kmsg.NewOffsetCommitResponseTopic()
 		answers[i].Topic, answers[i].TopicID = t.Topic, t.TopicID
-		found, err := topicBy(r.image(), t.Topic, t.TopicID, r.Version >= 10)
+		found, err := topicBy(r.image(), t.Topic, t.TopicID, q.Version >= 10)
 		ask := t
 		ask.Partitions = nil
 		for _, p := range t.Partitions {
-			refusal := err
+			refusal := cmp.Or(unserved, err)
 			if found != nil && (p.Partition < 0 || int(p.Partition) >= len(found.Partitions)) {
 				refusal = kerr.UnknownTopicOrPartition
 			}
@@ -49,13 +62,12 @@ func offsetCommit(r *Request) {
 			place = append(place, i)
 		}
 	}
-	response := kmsg.NewPtrOffsetCommitResponse()
-	response.Topics = answers
 	if len(known.Topics) == 0 {
-		r.respond(response)
+		done(answers)
 		return
 	}
-	r.askGroup(q.Group, &group.CommitOffsets{Request: &known, Numbers: numbers}, func(value any, err error) {
+	commit := &group.CommitOffsets{Request: &known, Numbers: numbers, Transaction: transaction}
+	r.askGroup(q.Group, commit, func(value any, err error) {
 		committed, ok := value.(*kmsg.OffsetCommitResponse)
 		for n, i := range place {
 			if ok {
@@ -71,7 +83,7 @@ func offsetCommit(r *Request) {
 				answers[i].Partitions = append(answers[i].Partitions, a)
 			}
 		}
-		r.respond(response)
+		done(answers)
 	})
 }
 
@@ -133,7 +145,7 @@ func offsetsOf(
 	r *Request, g kmsg.OffsetFetchRequestGroup,
 ) (body *group.FetchOffsets, told func(value any, err error) kmsg.OffsetFetchResponseGroup) {
 	byID := r.Version >= 10
-	q := &group.FetchOffsets{All: g.Topics == nil}
+	q := &group.FetchOffsets{All: g.Topics == nil, RequireStable: r.Body.(*kmsg.OffsetFetchRequest).RequireStable}
 	if !byID {
 		q.NextPartition = r.image().NextPartition()
 	}

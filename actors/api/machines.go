@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,6 +44,43 @@ func (r *Request) coordinate(key string, body any, to messages.ReplyTo) *message
 	return &messages.Coordinate{
 		Key: key, Body: body, ClientID: r.ClientID, ClientHost: r.ClientHost, Broker: r.env.Broker, Reply: to,
 	}
+}
+
+// askAllMachines asks the machines of all keys that are coordinated here; where clients know one address for all nodes,
+// of all that there are. Then a partition without a coordinator has keys that nobody else tells of, which is an error
+// after which the client asks again. Each is told every answer, and done the first error.
+func (r *Request) askAllMachines(topic string, body any, each func(value any), done func(error)) {
+	var coordinators []messages.Leader
+	if t := r.image().Topic(topic); t != nil {
+		for _, p := range t.Partitions {
+			switch l, ok := r.view.LeaderOf(p.Number); {
+			case ok && (l.Broker == r.env.Broker || r.env.Single != nil) && l.Coordinator != nil:
+				coordinators = append(coordinators, l)
+			case r.env.Single != nil:
+				done(kerr.CoordinatorNotAvailable)
+				return
+			}
+		}
+	}
+	var first error
+	for _, l := range coordinators {
+		r.ask(l.Coordinator, func(to messages.ReplyTo) any {
+			return &messages.CoordinateAll{Body: body, Broker: r.env.Broker, Reply: to}
+		}, func(value any, err error) {
+			values, _ := value.([]any)
+			for _, v := range values {
+				each(v)
+			}
+			switch {
+			case first != nil:
+			case !errors.Is(err, kerr.NotCoordinator):
+				first = err
+			case r.env.Single != nil:
+				first = kerr.CoordinatorNotAvailable
+			}
+		})
+	}
+	r.whenAnswered(func() { done(first) })
 }
 
 // keysAtOnce is how many keys a request asks about before it waits for their coordinators. It may name tens of

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,9 +14,9 @@ import (
 )
 
 // Produce, versions 3-13. v3 batches of magic 2. v4 KAFKA_STORAGE_ERROR. v5 log start offset. v7 zstd (KIP-110). v8
-// messages (KIP-467). v9 flexible. v10 the current leader in the answer (KIP-951). v11 and v12 transactions (KIP-890).
-// v13 topic ids (KIP-516). With acks=0 there is no answer; where such a request fails, the connection is closed, as in
-// Kafka, so that the client asks for metadata again.
+// messages (KIP-467). v9 flexible. v10 the current leader in the answer (KIP-951). v11 TRANSACTION_ABORTABLE. v12 adds
+// the partition to the transaction (KIP-890). v13 topic ids (KIP-516). With acks=0 there is no answer; where such a
+// request fails, the connection is closed, as in Kafka, so that the client asks for metadata again.
 func produce(r *Request) {
 	p := &producing{r: r, q: r.Body.(*kmsg.ProduceRequest), response: kmsg.NewPtrProduceResponse()}
 	r.calls.order.requests++
@@ -61,14 +60,19 @@ type producing struct {
 	failed   error // the last refusal, for acks=0
 }
 
-// refuse says why nothing of the request may be appended: it belongs to a transaction. As in Kafka one batch that says
-// so is enough, without a transactional id too.
+// refuse says why nothing of the request may be appended, where a batch of it is transactional. As in Kafka, such a
+// request needs a transactional id.
 func (p *producing) refuse() error {
-	says := func(b checkedBatch) bool { return errors.Is(b.err, errNoTransactions) }
-	if p.q.TransactionID != nil || slices.ContainsFunc(p.r.batches, says) {
-		return errNoTransactions
+	isTransactional := func(b checkedBatch) bool { return b.err == nil && b.batch.IsTransactional() }
+	switch {
+	case !slices.ContainsFunc(p.r.batches, isTransactional):
+		return nil
+	case p.q.TransactionID == nil:
+		return kafka.Errorf(kerr.TransactionalIDAuthorizationFailed, "a transactional batch without a transactional id")
+	case p.q.Acks == int16(kafka.AcksNone): // nothing would bound how many of them wait for their coordinators
+		return kafka.Errorf(kerr.InvalidRequiredAcks, "a transactional batch can't be sent with acks=0")
 	}
-	return nil
+	return p.r.checkTransactions()
 }
 
 // append sends one batch to its leader.
@@ -83,6 +87,9 @@ func (p *producing) append(t *metadata.Topic, out *kmsg.ProduceResponseTopicPart
 	}
 	if err == nil {
 		err = b.err
+	}
+	if err == nil && t.Internal && b.batch.IsTransactional() {
+		err = kafka.Errorf(kerr.InvalidTopicException, "%s takes part in no transaction", t.Name)
 	}
 	if len(b.batch) == 0 || err != nil && !comesAgain(err) { // it takes no place in the order
 		p.answer(t, out, nil, err)
@@ -99,6 +106,9 @@ func (p *producing) append(t *metadata.Topic, out *kmsg.ProduceResponseTopicPart
 		return
 	}
 	question := partition.Produce{Batch: b.batch, Acks: acks, Behind: behind}
+	if b.batch.IsTransactional() {
+		question.TransactionalID, question.Adds = *p.q.TransactionID, p.r.Version >= 12
+	}
 	if acks == kafka.AcksNone {
 		if p.r.view.IsFull(l.Broker) && !t.Internal { // the replica would drop it, and has nobody to tell
 			p.answer(t, out, nil, kerr.KafkaStorageError)
@@ -119,7 +129,7 @@ func (p *producing) answer(
 ) {
 	if err != nil {
 		p.failed = err
-		out.ErrorCode = p.r.errCode(err)
+		out.ErrorCode = p.r.transactionCode(err, 0, 11)
 		out.ErrorMessage = detail(err)
 		out.ErrorRecords = blamed(err)
 		if produced != nil {

@@ -68,7 +68,8 @@ func (r *Request) Cost() int {
 		*kmsg.MetadataRequest, *kmsg.DescribeConfigsRequest, *kmsg.ListConfigResourcesRequest,
 		*kmsg.DescribeTopicPartitionsRequest, *kmsg.DescribeLogDirsRequest, *kmsg.ListPartitionReassignmentsRequest,
 		*kmsg.ListGroupsRequest, *kmsg.DescribeGroupsRequest, *kmsg.OffsetFetchRequest, *kmsg.JoinGroupRequest,
-		*kmsg.SyncGroupRequest:
+		*kmsg.SyncGroupRequest, *kmsg.ListTransactionsRequest, *kmsg.DescribeTransactionsRequest,
+		*kmsg.DescribeProducersRequest:
 		return r.Weight + r.env.FetchBytesMax
 	}
 	return r.Weight

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"troupe/actors/coordinator"
@@ -8,6 +10,7 @@ import (
 	"troupe/partition/config"
 	"troupe/partition/group"
 	"troupe/partition/metadata"
+	"troupe/partition/txn"
 )
 
 // Machines is the table of the kinds of machines that clients use: one more is one more row here. What other nodes ask
@@ -23,6 +26,9 @@ func Machines(s *config.Settings) []coordinator.Kind {
 		OffsetsRetention:       s.Minutes("offsets.retention.minutes"),
 		OffsetsCheckInterval:   s.Millis("offsets.retention.check.interval.ms"),
 	}
+	transactions := txn.Options{
+		TimeoutMax: s.Millis("transaction.max.timeout.ms"), Expiration: s.Millis("transactional.id.expiration.ms"),
+	}
 	return []coordinator.Kind{{
 		Name: "group", Topic: metadata.OffsetsTopic, KeyType: 0,
 		Partitions:        int32(s.Int("offsets.topic.num.partitions")),
@@ -32,5 +38,14 @@ func Machines(s *config.Settings) []coordinator.Kind {
 		IsNothing:         group.IsNothing,
 		NotServing:        kerr.NotCoordinator,
 		SweepEvery:        groups.OffsetsCheckInterval,
+	}, {
+		Name: "transaction", Topic: metadata.TransactionsTopic, KeyType: 1,
+		Partitions:        int32(s.Int("transaction.state.log.num.partitions")),
+		ReplicationFactor: int16(s.Int("transaction.state.log.replication.factor")),
+		KeyOf:             txn.KeyOf,
+		New:               func(id string) partition.Machine { return txn.New(id, transactions) },
+		IsNothing:         txn.IsNothing,
+		NotServing:        kerr.NotCoordinator,
+		SweepEvery:        min(max(time.Second, transactions.Expiration), time.Hour), // for ids that have expired
 	}}
 }

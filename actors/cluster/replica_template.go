@@ -55,6 +55,7 @@ func newReplicaTemplate(
 	s := live.start
 	common.TickEvery, common.RetainEvery = TickEvery, s.Millis("log.retention.check.interval.ms")
 	common.Partition.ElectionTicks, common.Partition.HeartbeatTicks = ElectionTicks, heartbeatTicks
+	common.Partition.Level = func() int32 { return live.router.View().Image.Level() }
 	common.Snapshots, common.Pace = &replica.Snapshots{}, replica.NewPace(s.Int("replica.catchup.bytes.per.second"))
 	return &replicaTemplate{
 		common: common, settings: live, lags: lags, snapshotRecords: machineSnapshotRecords, machines: machines,
@@ -108,7 +109,8 @@ func (t *replicaTemplate) replicaOf(w wantedPartition) replica.Options {
 	}
 	o.Members, p.Config = o.MembersAndConfig()
 	i := slices.Index(coordinator.Topics(t.machines), w.name.Topic)
-	if i < 0 {
+	// A client may have made a topic of that name before it was a machine's.
+	if topic := t.followed.Load().Image.Topic(name.Topic); i < 0 || topic != nil && !topic.Internal {
 		return o
 	}
 	machine := coordinator.Options{Kind: t.machines[i]}

@@ -1,6 +1,7 @@
-// Package coordinator is the actor that owns the records of an internal partition: the cluster's metadata, or the
-// groups of one partition of __consumer_offsets. Each key has a partition.Machine that decides, in an actor of its own
-// below the coordinator, so that a panic in one group is nothing to its neighbours.
+// Package coordinator is the actor that owns the records of an internal partition: the cluster's metadata, the
+// groups of one partition of __consumer_offsets, or the transactional ids of one of __transaction_state. Each key has a
+// partition.Machine that decides, in an actor of its own below the coordinator, so that a panic in one group is nothing
+// to its neighbours.
 //
 //	session ── Coordinate ──► coordinator ──► key ── Machine.Handle ─┐
 //	   ▲ ▲                        │  ◄──────── records, answers ─────┤

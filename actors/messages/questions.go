@@ -38,7 +38,7 @@ func (m *Question) Undelivered() (*actor.PID, any) {
 
 // ReadCold asks for the stretch of the log with which a replica has answered a fetch (partition.Fetched), or for less
 // of it. On the replica's own node a reader is asked instead. Answer: *partition.Fetched, of which only the batches
-// count.
+// and the aborted transactions count.
 type ReadCold struct {
 	partition.ColdRead
 	Reply ReplyTo

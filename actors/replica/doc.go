@@ -14,6 +14,8 @@
 // no part in the rest, unless they are gone by the time at which the store is read. A session on another node sends
 // messages.ReadCold to the replica, which hands it to the Reader.
 //
+// Before a transaction opens in a partition, the replica asks its coordinator (join.go).
+//
 // A replica reads its members, its settings and the state of other nodes from the view, when its parent sends Look
 // (look.go).
 //

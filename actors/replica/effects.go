@@ -51,6 +51,9 @@ func (r *replica) turn() {
 			r.answer(to, a.Response, a.Err)
 		}
 	}
+	for _, q := range e.Joins {
+		r.askToJoin(q)
+	}
 	for _, l := range e.Lookups {
 		if to, ok := r.tickets.redeem(partition.Reply{Ticket: l.Ticket}); ok {
 			r.o.Reader.lookUp(l, to)

@@ -39,7 +39,7 @@ func (r *Reader) Read(replica *actor.PID, m *messages.ReadCold) {
 			r.Answers.Await(m.MaxBytes, nil)
 			defer r.Answers.Give(m.MaxBytes) // the session takes what the answer really has
 		}
-		b, err := r.Store.Read(m.Partition, m.From, m.To, m.MaxBytes, actors.TakeBuffer(m.MaxBytes))
+		b, aborted, err := r.read(&m.ColdRead, actors.TakeBuffer(m.MaxBytes))
 		if err != nil {
 			return nil, err
 		}
@@ -47,7 +47,9 @@ func (r *Reader) Read(replica *actor.PID, m *messages.ReadCold) {
 			b = slices.Clone(b)
 			actors.GiveBuffer(large)
 		}
-		f := &partition.Fetched{Buffer: b, DivergingEpoch: kafka.NoEpoch, DivergingEnd: kafka.NoOffset}
+		f := &partition.Fetched{
+			Buffer: b, Aborted: aborted, DivergingEpoch: kafka.NoEpoch, DivergingEnd: kafka.NoOffset,
+		}
 		for batch, err := range record.Batches(b) {
 			if err != nil {
 				return nil, err
@@ -58,11 +60,19 @@ func (r *Reader) Read(replica *actor.PID, m *messages.ReadCold) {
 			return f, nil
 		}
 		r.System.Root().Send(replica, messages.Ask(partition.Fetch{
-			Offset: m.From, MaxBytes: m.MaxBytes, AnyReplica: true,
+			Offset: m.From, MaxBytes: m.MaxBytes, Isolation: m.Isolation, AnyReplica: true,
 			LeaderEpoch: kafka.NoEpoch, LastFetchedEpoch: kafka.NoEpoch,
 		}, m.Reply))
 		return nil, nil
 	})
+}
+
+func (r *Reader) read(c *partition.ColdRead, dst []byte) ([]byte, []partition.AbortedTransaction, error) {
+	if c.Isolation == kafka.ReadCommitted {
+		return r.Store.ReadCommitted(c.Partition, c.From, c.To, c.MaxBytes, dst)
+	}
+	dst, err := r.Store.Read(c.Partition, c.From, c.To, c.MaxBytes, dst)
+	return dst, nil, err
 }
 
 // searchBytes is how much is read at once in search of a timestamp.

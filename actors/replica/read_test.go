@@ -17,7 +17,10 @@ import (
 )
 
 // A shelf is a reader that holds batches of one partition, and no index.
-type shelf struct{ batches []record.Batch }
+type shelf struct {
+	partition.Reader
+	batches []record.Batch
+}
 
 func (s *shelf) SeekTimestamp(_ kafka.PartitionNumber, from, _ kafka.Offset, _ int64) (kafka.Offset, error) {
 	return from, nil

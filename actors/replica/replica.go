@@ -74,6 +74,8 @@ type replica struct {
 
 	p          *partition.Partition // nil until it is loaded
 	tickets    tickets
+	joins      map[uint64]join // by the slot of the answer
+	lastSlot   uint64
 	peers      peers
 	quiet      bool // since the last retain nothing was fetched, or written as the leader
 	leads      bool // as the directory was told
@@ -202,8 +204,10 @@ func (r *replica) handle(message any) {
 	case *messages.ReadEntries:
 		r.giveEntries(m)
 		return
-	case *messages.Reply: // to ReadEntries; what has come of RenewReplica is in the metadata
-		r.takeCopies(m)
+	case *messages.Reply: // to a Join or to ReadEntries; what has come of RenewReplica is in the metadata
+		if !r.joined(m) {
+			r.takeCopies(m)
+		}
 		return
 	}
 	switch {
@@ -298,6 +302,7 @@ func (r *replica) dismiss() {
 	for _, to := range r.tickets.all() {
 		r.answer(to, nil, errNotLeader)
 	}
+	r.joins = nil
 	r.endSendings()
 	if r.isIncomplete() {
 		r.send(r.o.Directory, messages.InService(r.o.Partition.Number, r.o.Broker, true))

@@ -63,7 +63,9 @@ var kinds = newTable(append(questions,
 	as(12, actors.Data, func(c *coder, m *messages.FetchEnd) { c.replyTo(&m.Reply) }), // behind the Fetch that it ends
 	as(16, actors.Data, func(c *coder, m *messages.ReadCold) {
 		coldFields(c, &m.ColdRead)
-		c.replyTo(&m.Reply)
+		if c.replyTo(&m.Reply); c.isMore() {
+			integer(c, &m.Isolation)
+		}
 	}),
 	as(19, actors.Data, func(c *coder, m *messages.ReadEntries) {
 		natural(c, &m.Index)

@@ -150,7 +150,7 @@ func TestEveryBodyHasAKind(t *testing.T) {
 		for _, f := range parsed(t, "../../partition/"+pkg) {
 			for _, d := range f.Decls {
 				handle, ok := d.(*ast.FuncDecl)
-				if !ok || handle.Name.Name != "Handle" {
+				if !ok || handle.Name.Name != "Handle" && handle.Name.Name != "serve" {
 					continue
 				}
 				ast.Inspect(handle, func(node ast.Node) bool {

@@ -168,9 +168,11 @@ func bodies() (out []any) {
 			out = append(out, requestOf(key, v))
 		}
 	}
+	transaction := filled(reflect.TypeFor[*group.Transaction]()).(*group.Transaction)
 	for v := range kmsg.OffsetCommit.Request().MaxVersion() + 1 {
 		q := requestOf(kmsg.OffsetCommit, v).(*kmsg.OffsetCommitRequest)
-		out = append(out, &group.CommitOffsets{Request: q, Numbers: []kafka.PartitionNumber{7, 1 << 31}})
+		out = append(out, &group.CommitOffsets{Request: q, Numbers: []kafka.PartitionNumber{7, 1 << 31}},
+			&group.CommitOffsets{Request: q, Transaction: transaction})
 	}
 	return out
 }

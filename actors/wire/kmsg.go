@@ -39,6 +39,7 @@ var versions = map[kmsg.Key]int16{
 	kmsg.InitProducerID:             5,
 	kmsg.AlterPartitionAssignments:  1,
 	kmsg.ListPartitionReassignments: 0,
+	kmsg.UpdateFeatures:             1,
 	kmsg.UnregisterBroker:           0,
 }
 
@@ -124,6 +125,9 @@ func commitOffsetsFields(c *coder, m *group.CommitOffsets) {
 	offsetCommitFields(c, m.Request)
 	if c.isMore() {
 		plain(c, &m.Numbers, natural[kafka.PartitionNumber])
+	}
+	if c.isMore() {
+		optional(c, &m.Transaction, transactionFields)
 	}
 }
 

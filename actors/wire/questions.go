@@ -23,6 +23,10 @@ var questions = []row{
 		if c.isMore() {
 			c.flag(&q.Behind)
 		}
+		if c.isMore() {
+			c.text(&q.TransactionalID)
+			c.flag(&q.Adds)
+		}
 	}),
 	asks(11, func(c *coder, q *partition.Fetch, to *messages.ReplyTo) {
 		integer(c, &q.Offset)
@@ -58,6 +62,19 @@ var questions = []row{
 	}),
 	asks(18, func(c *coder, _ *partition.DescribeReplica, to *messages.ReplyTo) { c.replyTo(to) }),
 	asks(30, func(c *coder, _ *partition.SurveyReplica, to *messages.ReplyTo) { c.replyTo(to) }),
+	asks(31, func(c *coder, q *partition.EndTransaction, to *messages.ReplyTo) {
+		endingFields(c, &q.Ending)
+		c.replyTo(to)
+	}),
+	asks(32, func(c *coder, q *partition.WriteMarker, to *messages.ReplyTo) {
+		integer(c, &q.ProducerID)
+		integer(c, &q.ProducerEpoch)
+		c.flag(&q.Commit)
+		integer(c, &q.CoordinatorEpoch)
+		c.flag(&q.RaisesEpoch)
+		c.replyTo(to)
+	}),
+	asks(33, func(c *coder, _ *partition.DescribeProducers, to *messages.ReplyTo) { c.replyTo(to) }),
 }
 
 // answers are what partitions answer, with their kinds among the values of replies.
@@ -78,7 +95,9 @@ var answers = []row{
 		plain(c, &m.Batches, batch)
 		optional(c, &m.Cold, func(c *coder, r *partition.ColdRead) {
 			b := c.begin()
-			coldFields(c, r)
+			if coldFields(c, r); c.isMore() {
+				integer(c, &r.Isolation)
+			}
 			c.end(b)
 		})
 		integer(c, &m.DivergingEpoch)
@@ -107,6 +126,7 @@ var answers = []row{
 			integer(c, &p.CaughtUpMillis)
 		})
 	}),
+	as(16, 0, producersFields),
 	as(60, 0, jsonFields[partition.Survey]),
 }
 

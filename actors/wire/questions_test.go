@@ -27,12 +27,14 @@ func TestPartitionsAreAskedAsBefore(t *testing.T) {
 		hex     string
 		message any
 	}{
-		{10, "00000009460101013201730501000000000000000000000039ffffffff02664adc8200000000000000000000000000010000" +
-			"0000000000010000000000000007000000000003000000010e00000001027600",
-			messages.Ask(partition.Produce{Batch: b, Acks: kafka.AcksAll, Behind: true}, asker)},
+		{10, "0000000c460101013201730501017801000000000000000000000039ffffffff02664adc8200000000000000000000000000" +
+			"0100000000000000010000000000000007000000000003000000010e00000001027600",
+			messages.Ask(partition.Produce{
+				Batch: b, Acks: kafka.AcksAll, Behind: true, TransactionalID: "x", Adds: true,
+			}, asker)},
 		{
 			10,
-			"000000054600000000000000000000000000000039ffffffff02664adc82000000000000000000000000000100000000" +
+			"0000000746000000000000000000000000000000000039ffffffff02664adc82000000000000000000000000000100000000" +
 				"000000010000000000000007000000000003000000010e00000001027600",
 			messages.Ask(partition.Produce{Batch: b, Acks: kafka.AcksNone}, messages.ReplyTo{}),
 		},
@@ -48,14 +50,14 @@ func TestPartitionsAreAskedAsBefore(t *testing.T) {
 			CurrentEpoch: 7, Epoch: 5,
 		}, asker)},
 		{15, "00000008d804010132017305", messages.Ask(partition.DeleteRecords{Before: 300}, asker)},
-		{16, "0000000b360612c801010132017305", &messages.ReadCold{ColdRead: cold, Reply: asker}},
+		{16, "0000000c360612c80101013201730500", &messages.ReadCold{ColdRead: cold, Reply: asker}},
 		{17, "0000000702010132017305", messages.Ask(partition.Transfer{To: 2}, asker)},
 		{18, "00000006010132017305", messages.Ask(partition.DescribeReplica{}, asker)},
 		{30, "00000006010132017305", messages.Ask(partition.SurveyReplica{}, asker)},
 		{3, "0000000a050a0000000312010400", &messages.Reply{
 			Slot: 5, Value: &partition.Produced{BaseOffset: 9, LogAppendTime: -1, LogStartOffset: 2},
 		}},
-		{3, "0000001f050b0000001812100402000000020e0602460100000005360612c801080c00000000000000000000000039ffffff" +
+		{3, "00000020050b0000001912100402000000020e0602460100000006360612c80100080c00000000000000000000000039ffffff" +
 			"ff02664adc82000000000000000000000000000100000000000000010000000000000007000000000003000000010e000000" +
 			"01027600", &messages.Reply{Slot: 5, Value: &partition.Fetched{
 			HighWatermark: 9, LastStableOffset: 8, LogStartOffset: 2,

@@ -3,6 +3,7 @@ package wire
 import (
 	"encoding/json"
 	"reflect"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,7 +17,7 @@ import (
 // values are the bodies of Coordinate and CoordinateAll and the values of Reply, which have kinds of their own: what
 // partitions answer, and what coordinators are asked and answer beside the requests and responses of the protocol.
 // Their lane is that of the message.
-var values = newTable(append(answers,
+var values = newTable(append(slices.Concat(answers, transactionValues),
 	as(20, 0, commitOffsetsFields),
 	as(21, 0, offsetCommittedFields),
 	as(22, 0, offsetsFetchedFields),
@@ -138,6 +139,9 @@ func fetchOffsetsFields(c *coder, m *group.FetchOffsets) {
 	})
 	if c.isMore() {
 		natural(c, &m.NextPartition)
+	}
+	if c.isMore() {
+		c.flag(&m.RequireStable)
 	}
 }
 

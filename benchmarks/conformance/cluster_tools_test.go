@@ -74,16 +74,6 @@ func TestKafkaClusterTools(t *testing.T) {
 	})
 }
 
-// kafka-transactions.sh asks every broker, and has nothing to list where nothing has begun.
-func TestKafkaTransactions(t *testing.T) {
-	class := kafkaClass(t)
-	b := start(t)
-	out := strings.Fields(runTool(t, "", class, transactionsCommand, "--bootstrap-server", b.bootstrap, "list"))
-	if want := []string{"TransactionalId", "Coordinator", "ProducerId", "TransactionState"}; !slices.Equal(out, want) {
-		t.Errorf("kafka-transactions.sh prints %q, want %q", out, want)
-	}
-}
-
 // wrongLogDirs says what is wrong with what kafka-log-dirs.sh prints: every broker has folders without errors, and in
 // all of them together are the replicas of the topic.
 func wrongLogDirs(out string, brokers []int32, replicas int) string {

@@ -170,7 +170,7 @@ func describeLost(l *cluster.LostPartition) string {
 			"  more may be lost, and --all gives that up unseen: recover this partition by\n" +
 			"    its name, and then ask again\n"
 	case l.Incomplete && isOwn(l.Partition):
-		words += "    these records are offsets of groups\n"
+		words += "    these records are offsets of groups, or states of transactions\n"
 	}
 	if l.GivenUp {
 		words += "  another replica went on without this one; name it or its topic to recover it\n"

@@ -219,6 +219,23 @@ var broker = []Property{
 		Name: "offset.metadata.max.bytes", Type: Int, Default: "4096", Min: 0, Max: maxInt,
 		Doc: "Size of the metadata that goes with a committed offset.",
 	},
+	{
+		Name: "transaction.max.timeout.ms", Type: Int, Default: "900000", Min: 1, Max: maxInt,
+		Doc: "The longest transaction.timeout.ms that a producer may ask for.",
+	},
+	{
+		Name: "transactional.id.expiration.ms", Type: Int, Default: "604800000", Min: 1, Max: maxInt,
+		Doc: "How long a transactional id without a transaction is remembered.",
+	},
+	{
+		Name: "transaction.state.log.num.partitions", Type: Int, Default: "50", Min: 1, Max: 9999,
+		Doc: "Partitions of __transaction_state, when it is made.",
+	},
+	{
+		Name: "transaction.state.log.replication.factor", Type: Short, Default: "-1", Min: -1, Max: maxShort,
+		Refuse: refuseNoReplicas,
+		Doc:    "Replicas of __transaction_state, when it is made; -1 as in offsets.topic.replication.factor.",
+	},
 	// What guards a Kafka cluster. None of it is there yet, and nobody must find that out too late.
 	{Name: "authorizer.class.name", Type: String, Refuse: only("", noAuthorizer),
 		Doc: "Who decides what clients may do in Kafka.", Effect: refused},

@@ -26,7 +26,7 @@ var foreign = []string{
 	"replica.", "fetch.purgatory.purge.interval.requests", "producer.purgatory.purge.interval.requests",
 	"delete.records.purgatory.purge.interval.requests",
 	"leader.replication.", "leader.imbalance.per.broker.percentage", "follower.", "transaction.",
-	"transactional.id.expiration.ms", "add.partitions.to.txn.", "share.", "group.share.", "group.consumer.",
+	"add.partitions.to.txn.", "share.", "group.share.", "group.consumer.",
 	"group.streams.", "group.coordinator.", "group.protocol",
 	"offsets.topic.compression.codec", "offsets.topic.segment.bytes", "offsets.load.buffer.size", "offsets.commit.",
 	"producer.id.expiration.check.interval.ms", "password.encoder.", "delegation.token.", "quota.",

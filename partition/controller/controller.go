@@ -96,6 +96,8 @@ func (c *Controller) Handle(_ time.Time, r *partition.Request) (out partition.Ou
 		response = c.alterConfigs(&out, body)
 	case *kmsg.IncrementalAlterConfigsRequest:
 		response = c.incrementalAlterConfigs(&out, body)
+	case *kmsg.UpdateFeaturesRequest:
+		response = c.updateFeatures(&out, body)
 	case *kmsg.InitProducerIDRequest:
 		response = c.initProducerID(&out)
 	default:

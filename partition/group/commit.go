@@ -1,24 +1,25 @@
 package group
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/partition"
 	"troupe/partition/kafka"
 )
 
 // What follows needs both parts of a group: the members say who may commit, and which offsets are in use.
 
-// commit serves OffsetCommit.
-func (g *Group) commit(c *CommitOffsets, cluster partition.Cluster) *kmsg.OffsetCommitResponse {
+// commit serves OffsetCommit. The transaction is the number of the one that the offsets are in, or 0.
+func (g *Group) commit(c *CommitOffsets, transaction kafka.TransactionNumber) *kmsg.OffsetCommitResponse {
 	q, numbers := c.Request, c.Numbers
 	response := &kmsg.OffsetCommitResponse{Version: q.Version}
-	refusal := g.checkCommit(q)
-	if refusal == nil {
-		if m := g.members[q.MemberID]; m != nil { // a commit is a sign of life
-			g.heard(m)
-		}
+	var refusal error
+	if transaction != 0 {
+		refusal = g.checkCommitInTransaction(q)
+	} else if refusal = g.checkCommit(q); refusal == nil && g.members[q.MemberID] != nil {
+		g.heard(g.members[q.MemberID]) // a commit is a sign of life
 	}
 	for i := range q.Topics {
 		t := &q.Topics[i]
@@ -29,9 +30,15 @@ func (g *Group) commit(c *CommitOffsets, cluster partition.Cluster) *kmsg.Offset
 			if len(numbers) > 0 {
 				number, numbers = numbers[0], numbers[1:]
 			}
-			err := refusal
-			if err == nil {
-				err = g.offsets.set(q, t, p, number, cluster)
+			tp := kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+			o, err := g.offsets.offsetOf(q, t, p, number, g.cluster)
+			switch err = cmp.Or(refusal, err); {
+			case err != nil:
+			case transaction != 0:
+				g.offsets.hold(tp, c.Transaction.ProducerID, pendingOffset{offset: o, transaction: transaction})
+			default:
+				g.offsets.store(tp, o)
+				g.offsets.dropPending(tp, allPending) // it was written later
 			}
 			a.Partitions = append(a.Partitions,
 				kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: kafka.Code(err)})
@@ -54,14 +61,19 @@ func (g *Group) checkCommit(q *kmsg.OffsetCommitRequest) error {
 	case q.Generation < 0 && q.MemberID == "" && q.InstanceID == nil:
 		return kerr.UnknownMemberID
 	}
+	if err := g.checkGeneration(q); err != nil || g.state != completingRebalance {
+		return err
+	}
+	return kerr.RebalanceInProgress // its member has not got its assignment of this generation yet
+}
+
+// checkGeneration refuses a commit of who is no member of this generation.
+func (g *Group) checkGeneration(q *kmsg.OffsetCommitRequest) error {
 	if err := g.validate(q.MemberID, q.InstanceID); err != nil {
 		return err
 	}
-	switch {
-	case kafka.GenerationID(q.Generation) != g.generation:
+	if kafka.GenerationID(q.Generation) != g.generation {
 		return kerr.IllegalGeneration
-	case g.state == completingRebalance: // its member has not got its assignment of this generation yet
-		return kerr.RebalanceInProgress
 	}
 	return nil
 }
@@ -86,7 +98,9 @@ func (g *Group) deleteOffsets(q *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteRes
 			if g.state != empty && (subscribed[t.Topic] || !known) {
 				b.ErrorCode = kerr.GroupSubscribedToTopic.Code
 			} else {
-				g.offsets.drop(kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition})
+				tp := kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+				g.offsets.drop(tp)
+				g.offsets.dropPending(tp, allPending)
 			}
 			a.Partitions = append(a.Partitions, b)
 		}
@@ -122,13 +136,13 @@ func (g *Group) expireOffsets() {
 		case isLeft:
 			at = g.since.Add(g.o.OffsetsRetention)
 		}
-		if !at.After(g.earliest()) && !subscribed[tp.Topic] {
+		if !at.After(g.earliest()) && !subscribed[tp.Topic] && g.offsets.pending[tp] == nil {
 			g.offsets.drop(tp)
 			// Kafka ends a group that had only offsets in the same way.
 			g.recorded = g.recorded || len(g.offsets.committed) == 0
 		}
 	}
-	if g.Idle() && g.recorded && len(g.offsets.committed) == 0 {
+	if g.Idle() && g.recorded && g.offsets.isEmpty() {
 		g.recorded = false
 		g.write(groupTombstone(g.id))
 	}

@@ -26,6 +26,9 @@
 // may be new. A client that asks by name, or for all offsets, is told of the newest topic of a name, also through a
 // node that has heard only of an earlier one (FetchOffsets).
 //
+// An offset in a transaction is pending until that ends (transactions.go). The group asks the transaction's coordinator
+// before it takes one, and is told of the end by it. So the log holds only rows, and no markers as Kafka's does.
+//
 // Sessions and rebalances are counted by the clock of the node that coordinates. How old an offset is goes by the
 // clocks of all nodes (SetSkew): neither a coordinator whose clock is ahead nor an earlier one whose clock was behind
 // has it expire.

@@ -33,6 +33,10 @@ type Group struct {
 	*turn
 	membership
 	offsets offsets
+
+	joining map[uint64]*joiningCommit // by the id of their ask
+	lastAsk uint64
+	cluster partition.Cluster // as it was told last
 }
 
 // A turn is what one call of a group goes by, and what comes of it. The parts of the group share it.
@@ -51,7 +55,7 @@ var _ partition.DatedMachine = (*Group)(nil)
 // is answered by a machine too.
 func New(id string, o Options) *Group {
 	t := &turn{o: o, id: id}
-	return &Group{t, membership{turn: t, state: empty}, offsets{turn: t}}
+	return &Group{turn: t, membership: membership{turn: t, state: empty}, offsets: offsets{turn: t}}
 }
 
 // put sets a key of one of the group's maps, which are nil until something is in them.
@@ -70,9 +74,9 @@ func (g *Group) SetSkew(ahead, behind time.Duration) { g.ahead, g.behind = ahead
 func (t *turn) earliest() time.Time { return t.now.Round(0).Add(-t.ahead) }
 func (t *turn) latest() time.Time   { return t.now.Round(0).Add(t.behind) }
 
-// Handle serves a request: a kmsg request of the group, or one of this package's own.
+// Handle serves a request: a kmsg request of the group, one of this package's own, or a partition.Ending.
 func (g *Group) Handle(now time.Time, r *partition.Request) partition.Outcome {
-	g.now = now
+	g.now, g.cluster = now, r.Cluster
 	if len(g.id) > stringMax {
 		g.refuse(r.Ticket, kerr.InvalidGroupID)
 		return g.outcome()
@@ -89,7 +93,14 @@ func (g *Group) Handle(now time.Time, r *partition.Request) partition.Outcome {
 	case *kmsg.LeaveGroupRequest:
 		g.answer(r.Ticket, g.leave(q))
 	case *CommitOffsets:
-		g.answer(r.Ticket, g.commit(q, r.Cluster))
+		if q.Transaction != nil {
+			g.askToJoin(r, q.Transaction)
+		} else {
+			g.answer(r.Ticket, g.commit(q, 0))
+		}
+	case *partition.Ending:
+		g.endTransaction(q)
+		g.answer(r.Ticket, nil)
 	case *FetchOffsets:
 		g.answer(r.Ticket, g.offsets.fetch(q))
 	case *kmsg.OffsetDeleteRequest:
@@ -106,14 +117,11 @@ func (g *Group) Handle(now time.Time, r *partition.Request) partition.Outcome {
 	return g.outcome()
 }
 
-// Answered is never called: a group asks nobody.
-func (g *Group) Answered(time.Time, uint64, any, error) partition.Outcome { return partition.Outcome{} }
-
 // MetadataChanged has the group forget what was committed in topics that are gone. By the partition's number that is
 // known for ever. An offset without one is of an earlier version: it goes if the topic is deleted while the node looks
 // on, and else when it expires.
 func (g *Group) MetadataChanged(now time.Time, c partition.Cluster) partition.Outcome {
-	g.now = now
+	g.now, g.cluster = now, c
 	g.offsets.forget(func(o offset) bool {
 		return c.Image.IsDeleted(o.number) || slices.Contains(c.DeletedTopics, o.topic)
 	})
@@ -153,8 +161,10 @@ func (g *Group) Deadline() (next time.Time) {
 	return next
 }
 
-// Idle tells whether nothing is lost when the machine is dropped: there is nobody in the group.
-func (g *Group) Idle() bool { return g.state == empty && len(g.members) == 0 && len(g.pending) == 0 }
+// Idle tells whether nothing is lost when the machine is dropped: there is nobody in the group, and no commit waits.
+func (g *Group) Idle() bool {
+	return g.state == empty && len(g.members)+len(g.pending)+len(g.joining) == 0
+}
 
 // outcome returns what the call that is under way has led to.
 func (t *turn) outcome() partition.Outcome {
@@ -177,5 +187,5 @@ func (t *turn) write(records ...record.KeyValue) {
 
 // exists tells whether there is a group at all: a machine is made for whatever id is asked for.
 func (g *Group) exists() bool {
-	return len(g.members) > 0 || len(g.pending) > 0 || len(g.offsets.committed) > 0 || g.recorded || g.state != empty
+	return len(g.members) > 0 || len(g.pending) > 0 || !g.offsets.isEmpty() || g.recorded || g.state != empty
 }

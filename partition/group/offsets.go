@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"slices"
 	"time"
 	"unicode/utf16"
@@ -28,8 +27,11 @@ type offset struct {
 type offsets struct {
 	*turn
 	committed map[kafka.TopicPartition]offset
+	pending   map[kafka.TopicPartition]map[kafka.ProducerID]pendingOffset
 	checkAt   time.Time // when those that have expired are looked for next
 }
+
+func (s *offsets) isEmpty() bool { return len(s.committed)+len(s.pending) == 0 }
 
 // CommitOffsets is an OffsetCommit. Answer: *kmsg.OffsetCommitResponse.
 type CommitOffsets struct {
@@ -37,6 +39,8 @@ type CommitOffsets struct {
 	Request *kmsg.OffsetCommitRequest
 	// Numbers are those of the request's partitions, one behind the other. An earlier version of troupe sends none.
 	Numbers []kafka.PartitionNumber
+	// Transaction, where not nil, is the one that the offsets are in.
+	Transaction *Transaction
 }
 
 // FetchOffsets asks for committed offsets of the group. Answer: *kmsg.OffsetFetchResponseGroup.
@@ -51,6 +55,8 @@ type FetchOffsets struct {
 	// newer topic of that name, of which the node has not heard yet. With All it is told without an id, since the node
 	// takes an id that it does not know for that of an earlier topic.
 	NextPartition kafka.PartitionNumber
+	// RequireStable has a partition with a pending offset refused with UNSTABLE_OFFSET_COMMIT (KIP-447).
+	RequireStable bool
 }
 
 // characters is how long a string is for Kafka, which counts those of Java for offset.metadata.max.bytes: units of
@@ -62,21 +68,22 @@ func characters(s string) (n int) {
 	return n
 }
 
-// set commits one offset, unless the topic is gone, or the group has an offset in a later one of that name: then the
-// node that the client has asked has not heard yet that the earlier topic is gone.
-func (s *offsets) set(
+// offsetOf returns the offset that a request commits in a partition, unless the topic is gone, or the group has an
+// offset in a later one of that name: then the node that the client has asked has not heard yet that the earlier topic
+// is gone.
+func (s *offsets) offsetOf(
 	q *kmsg.OffsetCommitRequest, t *kmsg.OffsetCommitRequestTopic, p *kmsg.OffsetCommitRequestTopicPartition,
 	number kafka.PartitionNumber, cluster partition.Cluster,
-) error {
+) (offset, error) {
 	tp := kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 	switch {
 	case p.Metadata != nil && characters(*p.Metadata) > s.o.OffsetMetadataMaxBytes:
-		return kerr.OffsetMetadataTooLarge
+		return offset{}, kerr.OffsetMetadataTooLarge
 	case number == 0 || number >= s.committed[tp].number && !cluster.Image.IsDeleted(number):
 	case q.Version >= 10:
-		return kerr.UnknownTopicID
+		return offset{}, kerr.UnknownTopicID
 	default:
-		return kerr.UnknownTopicOrPartition
+		return offset{}, kerr.UnknownTopicOrPartition
 	}
 	o := offset{
 		topic: t.TopicID, number: number, offset: kafka.Offset(p.Offset), leaderEpoch: kafka.NoEpoch,
@@ -91,9 +98,13 @@ func (s *offsets) set(
 	if q.Version <= 4 && q.RetentionTimeMillis >= 0 {
 		o.expires = s.latest().Add(time.Duration(q.RetentionTimeMillis) * time.Millisecond)
 	}
+	return o, nil
+}
+
+// store commits an offset.
+func (s *offsets) store(tp kafka.TopicPartition, o offset) {
 	put(&s.committed, tp, o)
 	s.write(offsetRecord(s.id, tp, o))
-	return nil
 }
 
 // fetch answers with committed offsets; -1 stands for none.
@@ -120,8 +131,11 @@ func (s *offsets) fetch(q *FetchOffsets) *kmsg.OffsetFetchResponseGroup {
 			b := kmsg.OffsetFetchResponseGroupTopicPartition{
 				Partition: p, Offset: -1, LeaderEpoch: -1, Metadata: new(string),
 			}
-			o, ok := s.committed[kafka.TopicPartition{Topic: t.Topic, Partition: p}]
-			if ok && (o.isIn(t.TopicID) || q.isNews(o)) {
+			tp := kafka.TopicPartition{Topic: t.Topic, Partition: p}
+			switch o, ok := s.committed[tp]; {
+			case q.RequireStable && s.pending[tp] != nil:
+				b.ErrorCode = kerr.UnstableOffsetCommit.Code
+			case ok && (o.isIn(t.TopicID) || q.isNews(o)):
 				b.Offset, b.LeaderEpoch, b.Metadata = int64(o.offset), int32(o.leaderEpoch), &o.metadata
 			}
 			a.Partitions = append(a.Partitions, b)
@@ -148,18 +162,19 @@ func (s *offsets) where(wanted func(offset) bool) (out []kafka.TopicPartition) {
 			out = append(out, tp)
 		}
 	}
-	slices.SortFunc(out, func(a, b kafka.TopicPartition) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
+	slices.SortFunc(out, byName)
 	return out
 }
 
 func all(offset) bool { return true }
 
-// forget removes the offsets that are to go.
+// forget removes the offsets that are to go, pending ones too.
 func (s *offsets) forget(isToGo func(offset) bool) {
 	for _, tp := range s.where(isToGo) {
 		s.drop(tp)
+	}
+	for _, tp := range sortedPartitions(s.pending) {
+		s.dropPending(tp, func(_ kafka.ProducerID, p pendingOffset) bool { return isToGo(p.offset) })
 	}
 }
 

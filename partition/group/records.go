@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/partition"
@@ -18,7 +19,11 @@ import (
 //
 //	0, 1  OffsetCommitKey{group, topic, partition}  OffsetCommitValue
 //	2     GroupMetadataKey{group}                    GroupMetadataValue
+//
+// A pending offset is a kind of troupe's own, which Kafka's tools skip. Its key is an OffsetCommitKey and the
+// producer's id, an int64.
 const (
+	pendingKeyVersion  = 1<<14 - 1
 	offsetKeyVersion   = 1
 	groupKeyVersion    = 2
 	groupValueVersion  = 3
@@ -35,6 +40,8 @@ const (
 	// expiresTag is when the offset expires, an int64 like ExpireTimestamp. That one is only in version 1, where Kafka
 	// writes it, and which has no room for the topic's id.
 	expiresTag = numberTag - 1
+	// pendingTag is a pending offset's transaction and rank, a uint64 each.
+	pendingTag = numberTag - 2
 )
 
 // stringMax is how long a string may be in a record, whose length takes two bytes. Requests know longer ones: what goes
@@ -43,7 +50,10 @@ const stringMax = math.MaxInt16
 
 // KeyOf returns the group that a record belongs to; ok is false for a record of another kind.
 func KeyOf(key []byte) (group string, ok bool) {
-	if len(key) < 4 || binary.BigEndian.Uint16(key) > groupKeyVersion {
+	if len(key) < 4 {
+		return "", false
+	}
+	if version := binary.BigEndian.Uint16(key); version > groupKeyVersion && version != pendingKeyVersion {
 		return "", false
 	}
 	n := int(int16(binary.BigEndian.Uint16(key[2:])))
@@ -115,7 +125,24 @@ func offsetKey(group string, tp kafka.TopicPartition) []byte {
 }
 
 func offsetRecord(group string, tp kafka.TopicPartition, o offset) record.KeyValue {
-	v := kmsg.OffsetCommitValue{
+	return record.KeyValue{Key: offsetKey(group, tp), Value: o.value().AppendTo(nil)}
+}
+
+func pendingRecord(group string, tp kafka.TopicPartition, producer kafka.ProducerID, p pendingOffset) record.KeyValue {
+	v := p.value()
+	v.UnknownTags.Set(pendingTag, kbin.AppendInt64(kbin.AppendInt64(nil, int64(p.transaction)), int64(p.rank)))
+	kv := pendingTombstone(group, tp, producer)
+	kv.Value = v.AppendTo(nil)
+	return kv
+}
+
+func pendingTombstone(group string, tp kafka.TopicPartition, producer kafka.ProducerID) record.KeyValue {
+	k := kmsg.OffsetCommitKey{Version: pendingKeyVersion, Group: group, Topic: tp.Topic, Partition: tp.Partition}
+	return record.KeyValue{Key: kbin.AppendInt64(k.AppendTo(nil), int64(producer))}
+}
+
+func (o offset) value() *kmsg.OffsetCommitValue {
+	v := &kmsg.OffsetCommitValue{
 		Version: offsetValueVersion, Offset: int64(o.offset), LeaderEpoch: int32(o.leaderEpoch), Metadata: o.metadata,
 		CommitTimestamp: o.committed.UnixMilli(), TopicID: o.topic,
 	}
@@ -125,7 +152,7 @@ func offsetRecord(group string, tp kafka.TopicPartition, o offset) record.KeyVal
 	if !o.expires.IsZero() {
 		v.UnknownTags.Set(expiresTag, binary.BigEndian.AppendUint64(nil, uint64(o.expires.UnixMilli())))
 	}
-	return record.KeyValue{Key: offsetKey(group, tp), Value: v.AppendTo(nil)}
+	return v
 }
 
 func offsetTombstone(group string, tp kafka.TopicPartition) record.KeyValue {
@@ -216,7 +243,22 @@ func (g *Group) restore(kv record.KeyValue) error {
 	if v.Version >= 3 {
 		o.leaderEpoch = kafka.LeaderEpoch(v.LeaderEpoch)
 	}
-	put(&g.offsets.committed, kafka.TopicPartition{Topic: k.Topic, Partition: k.Partition}, o)
+	tp := kafka.TopicPartition{Topic: k.Topic, Partition: k.Partition}
+	if k.Version != pendingKeyVersion {
+		put(&g.offsets.committed, tp, o)
+		return nil
+	}
+	var own kbin.Reader
+	v.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == pendingTag {
+			own.Src = value
+		}
+	})
+	p := pendingOffset{o, kafka.TransactionNumber(own.Int64()), uint64(own.Int64())}
+	if !own.Ok() {
+		return fmt.Errorf("the pending offset of %s names no transaction", tp)
+	}
+	g.offsets.notePending(tp, kafka.ProducerID(binary.BigEndian.Uint64(kv.Key[len(kv.Key)-8:])), p)
 	return nil
 }
 

@@ -31,7 +31,9 @@ import (
 //	heartbeat member=ID generation=N [instance=NAME]
 //	leave (ID,…) [instance=NAME] [v=N]
 //	commit [member=ID generation=N] offsets=(TOPIC/N:OFFSET,…) [metadata=BYTES] [retention=MS] [id=N] [number=N] [v=N]
-//	fetch [next=N] [TOPIC/N[#ID] …]    delete-offsets TOPIC/N …
+//	       [producer=N]    (in a transaction)
+//	joined number=N    (answers the last Join)    end producer=N number=N [commit]
+//	fetch [next=N] [stable] [TOPIC/N[#ID] …]    delete-offsets TOPIC/N …
 //	deleted [topic=ID] [number=N]    (as the metadata says from now on)
 //	describe    list    delete
 //	advance MS    restart    corrupt group|TOPIC/N    (cuts off a record's end)
@@ -193,6 +195,7 @@ func (h *harness) do(t *testing.T, d *datadriven.TestData) {
 		name := text("instance", "")
 		return &name
 	}
+	producer, transaction := kafka.ProducerID(number("producer", 0)), kafka.TransactionNumber(number("number", 0))
 	switch d.Cmd {
 	case "advance":
 		until := h.now.Add(time.Duration(number("ms", 0)) * time.Millisecond)
@@ -219,6 +222,10 @@ func (h *harness) do(t *testing.T, d *datadriven.TestData) {
 		}
 		h.deleted.numbers = append(h.deleted.numbers, kafka.PartitionNumber(number("number", 0)))
 		h.take(h.g.MetadataChanged(h.now, h.deleted.cluster()))
+		h.state()
+		return
+	case "joined":
+		h.take(h.g.Answered(h.now, h.g.lastAsk, &partition.Joined{Number: transaction}, nil))
 		h.state()
 		return
 	case "restart":
@@ -305,11 +312,16 @@ func (h *harness) do(t *testing.T, d *datadriven.TestData) {
 				c.Numbers = append(c.Numbers, kafka.PartitionNumber(n+i))
 			}
 		}
+		if d.HasArg("producer") {
+			c.Transaction = &Transaction{TransactionalID: "x", ProducerID: producer}
+		}
 		body = c
+	case "end":
+		body = &partition.Ending{ProducerID: producer, Number: transaction, Commit: d.HasArg("commit")}
 	case "fetch":
-		q := &FetchOffsets{NextPartition: kafka.PartitionNumber(number("next", 0))}
+		q := &FetchOffsets{NextPartition: kafka.PartitionNumber(number("next", 0)), RequireStable: d.HasArg("stable")}
 		for _, a := range d.CmdArgs {
-			if a.Key == "next" {
+			if a.Key == "next" || a.Key == "stable" {
 				continue
 			}
 			name, id, _ := strings.Cut(a.Key, "#")
@@ -400,7 +412,11 @@ func (h *harness) take(out partition.Outcome) {
 		if id, ok := KeyOf(kv.Key); !ok || id != "g" {
 			h.say("a record of %q", id)
 		}
-		h.say("write %s", h.record(kv))
+		if kv.Key[0] == pendingKeyVersion>>8 {
+			h.say("write for producer %d, pending: %s", kv.Key[len(kv.Key)-1], h.record(kv))
+		} else {
+			h.say("write %s", h.record(kv))
+		}
 		if kv.Value == nil {
 			delete(h.rows, string(kv.Key))
 		} else {
@@ -498,6 +514,9 @@ func (h *harness) response(r any) string {
 					line += fmt.Sprintf("#%d", t.TopicID[0])
 				}
 				line += fmt.Sprintf("=%d", p.Offset)
+				if p.ErrorCode != 0 {
+					line += ":" + kafka.CodeName(p.ErrorCode)
+				}
 				if *p.Metadata != "" {
 					line += "(" + *p.Metadata + ")"
 				}

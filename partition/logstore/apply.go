@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -70,6 +71,11 @@ func (l *partitionLog) append(f *recordlog.Frame) error {
 		return v.check("a hard state", f.Partition)
 	}
 	l.recent, l.last = append(l.recent, locate(f)), consensus.Index(f.Index)
+	if b := f.RecordBatch(); b != nil {
+		if a, ok := partition.AbortOf(b); ok {
+			l.recentAborts = append(l.recentAborts, abort{l.last, a})
+		}
+	}
 	if f.Commit > 0 {
 		l.hard.Commit = consensus.Index(f.Commit)
 	}
@@ -135,7 +141,7 @@ func (x *index) truncate(b *pebble.Batch, l *partitionLog, p kafka.PartitionNumb
 	if last >= l.last {
 		return nil
 	}
-	err := x.cut(b, p, last+1, l.last)
+	err := cmp.Or(x.cut(b, p, last+1, l.last), x.deleteAborts(b, p, last+1, l.last))
 	l.last, l.old, l.swept = last, min(l.old, last), min(l.swept, last)
 	return err
 }
@@ -160,8 +166,9 @@ func (l *partitionLog) deleteChunks(b *pebble.Batch, p kafka.PartitionNumber) {
 // counts anew what is left.
 func (x *index) drop(b *pebble.Batch, l *partitionLog, p kafka.PartitionNumber) {
 	if l.last > 0 {
-		runs := rowsOf(runKey, p)
-		must(b.DeleteRange(runs.start, runs.end, nil))
+		for _, rows := range []span{rowsOf(runKey, p), rowsOf(abortKey, p)} {
+			must(b.DeleteRange(rows.start, rows.end, nil))
+		}
 		x.isUncounted = true
 	}
 	l.deleteChunks(b, p)

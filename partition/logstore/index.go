@@ -51,9 +51,10 @@ type partitionLog struct {
 	saved recordlog.Position
 
 	// The rest is in memory only.
-	recent  []location      // only ever appended to, or replaced: readers keep it without the lock
-	isDirty bool            // a write was applied that the rows lack
-	swept   consensus.Index // no run has an entry up to here. Invariant: swept <= snapshot
+	recent       []location      // only ever appended to, or replaced: readers keep it without the lock
+	recentAborts []abort         // of the markers in recent; likewise
+	isDirty      bool            // a write was applied that the rows lack
+	swept        consensus.Index // no run has an entry up to here. Invariant: swept <= snapshot
 	// sweptFile is the base of the file in which the entry lay that was swept last; 0 before the first.
 	sweptFile recordlog.Position
 }
@@ -223,7 +224,10 @@ func (x *index) putLog(b *pebble.Batch, p kafka.PartitionNumber, upto recordlog.
 		x.putRun(b, run{p, rest.first, rest.entries[:n]})
 		rest = rest.part(rest.first+consensus.Index(n), l.last)
 	}
-	l.recent, l.isDirty, l.saved = nil, false, upto
+	for _, a := range l.recentAborts {
+		must(b.Set(key(abortKey, p, uint64(a.index)), a.encode(), nil))
+	}
+	l.recent, l.recentAborts, l.isDirty, l.saved = nil, nil, false, upto
 	must(b.Set(key(logKey, p), l.encode(), nil))
 }
 

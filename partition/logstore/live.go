@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"maps"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -49,7 +50,7 @@ func (x *index) sweepSome(b *pebble.Batch, p kafka.PartitionNumber) (more bool, 
 	} else if last.has(upto) {
 		l.sweptFile = x.fileOf(&last)
 	}
-	if err := x.cut(b, p, r.first, upto); err != nil {
+	if err := cmp.Or(x.cut(b, p, r.first, upto), x.deleteAborts(b, p, r.first, upto)); err != nil {
 		return false, err
 	}
 	l.swept = upto

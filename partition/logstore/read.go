@@ -46,30 +46,49 @@ func (s *Store) Entries(p kafka.PartitionNumber, lo, hi consensus.Index, maxByte
 
 // Read appends record batches to dst; see partition.Reader.
 func (s *Store) Read(p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, dst []byte) ([]byte, error) {
-	err := s.view(p, func(v *view) {
-		var wanted selection
-		for i, at := range v.from(v.seekOffset(from)) {
-			if at.next == 0 {
-				continue
-			}
-			if wanted.bytes+at.DataBytes > maxBytes && wanted.bytes > 0 {
-				break
-			}
-			if wanted.add(i, at); at.next >= to {
-				break
-			}
-		}
-		s.noteReader(&wanted)
-		s.cleaner.fetched.note(s.records, wanted.places)
+	err := s.view(p, func(v *view) { dst, _ = s.readBatchesOf(v, from, to, maxBytes, dst) })
+	return dst, err
+}
+
+// ReadCommitted is Read with the aborted transactions among the batches; see partition.Reader.
+func (s *Store) ReadCommitted(
+	p kafka.PartitionNumber, from, to kafka.Offset, maxBytes int, dst []byte,
+) (out []byte, aborted []partition.AbortedTransaction, err error) {
+	err = s.view(p, func(v *view) {
 		var frames []recordlog.Frame
-		// Where offsets are missing, the last batch may begin too late: the index knows only where it ends.
-		if dst, frames = v.read(dst, &wanted); len(frames) > 0 {
-			if last := frames[len(frames)-1].RecordBatch(); last.BaseOffset() >= to {
-				dst = dst[:len(dst)-len(last)]
-			}
+		if out, frames = s.readBatchesOf(v, from, to, maxBytes, dst); len(frames) > 0 {
+			end := frames[len(frames)-1].RecordBatch().NextOffset()
+			aborted = partition.AbortedBelow(end, v.aborts(consensus.Index(frames[0].Index)))
 		}
 	})
-	return dst, err
+	if err != nil {
+		return dst, nil, err
+	}
+	return out, aborted, nil
+}
+
+// readBatchesOf is Read in a view. It also returns the frames of the batches.
+func (s *Store) readBatchesOf(v *view, from, to kafka.Offset, maxBytes int, dst []byte) ([]byte, []recordlog.Frame) {
+	var wanted selection
+	for i, at := range v.from(v.seekOffset(from)) {
+		if at.next == 0 {
+			continue
+		}
+		if wanted.bytes+at.DataBytes > maxBytes && wanted.bytes > 0 {
+			break
+		}
+		if wanted.add(i, at); at.next >= to {
+			break
+		}
+	}
+	s.noteReader(&wanted)
+	s.cleaner.fetched.note(s.records, wanted.places)
+	dst, frames := v.read(dst, &wanted)
+	// Where offsets are missing, the last batch may begin too late: the index knows only where it ends.
+	if n := len(frames); n > 0 && frames[n-1].RecordBatch().BaseOffset() >= to {
+		return dst[:len(dst)-len(frames[n-1].Data)], frames[:n-1]
+	}
+	return dst, frames
 }
 
 func (s *Store) noteReader(of *selection) {

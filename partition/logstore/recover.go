@@ -132,10 +132,10 @@ func (s *Store) openIndex(dir string) (*index, error) {
 	return &index{db: db, records: s.records, commit: s.commitBatch, views: new(sync.WaitGroup)}, nil
 }
 
-// format gives a new folder its identity, and brings one of an earlier format to this one.
+// format gives a new folder its identity, and brings one that has no record log to this format.
 func (s *Store) format() error {
 	id, err := readIdentity(s.index.db)
-	if err != nil || id.Format == Format {
+	if err != nil || id.Format >= firstFormatOfRecordLog {
 		return err
 	}
 	b := s.index.db.NewBatch()
@@ -147,14 +147,33 @@ func (s *Store) format() error {
 	case s.isOfAnotherNode(&id) && (id.Replica != 0 || id.Format == 1): // a start by mistake leaves the format as it is
 		return s.errOtherNode(&id)
 	default:
-		level.Warn(s.o.Logger).Log("msg", "the data folder gets a new format, which earlier versions do not read",
-			"from", id.Format, "to", Format)
+		s.warnOfFormat(id.Format)
 		if err := s.upgrade(b, &id); err != nil {
 			return fmt.Errorf("read it in format %d: %w", id.Format, err)
 		}
 	}
 	must(b.Set([]byte{metaKey}, id.encode(), nil))
 	return s.commitBatch(s.index.db, b, pebble.Sync)
+}
+
+// raiseFormat brings a folder with a record log to this format. That is in the index before anything new is written,
+// so an earlier version refuses the folder before it replays what it would take for damage.
+func (s *Store) raiseFormat() error {
+	id := s.Identity()
+	if id.Format == Format {
+		return nil
+	}
+	s.warnOfFormat(id.Format)
+	id.Format = Format
+	if err := s.change(id, "give it a new format"); err != nil {
+		return err
+	}
+	return s.save()
+}
+
+func (s *Store) warnOfFormat(from int) {
+	level.Warn(s.o.Logger).Log("msg", "the data folder gets a new format, which earlier versions do not read",
+		"from", from, "to", Format)
 }
 
 // reindex makes an index from the dump and the writes after it, as a restart would. That takes the place of the index

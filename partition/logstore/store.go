@@ -152,6 +152,9 @@ func (s *Store) open(ctx context.Context) (err error) {
 	if err := s.claim(); err != nil {
 		return err
 	}
+	if err := s.raiseFormat(); err != nil {
+		return err
+	}
 	s.running.Go(func() { s.saveWhenDue(ctx) })
 	s.running.Go(func() { s.fillWhenDue(ctx) })
 	s.running.Go(func() { s.cleaner.run(ctx) })

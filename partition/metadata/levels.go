@@ -13,6 +13,9 @@ const (
 	// MendingLevel is that from which on a broker gives copies of its entries to others, and its controller renews a
 	// replica that is damaged.
 	MendingLevel = 3
+	// TransactionLevel is that from which on a broker knows markers, the machines of transactional ids, and offsets in
+	// transactions.
+	TransactionLevel = 4
 	// NewestLevel is that of this version.
-	NewestLevel = MendingLevel
+	NewestLevel = TransactionLevel
 )

@@ -20,6 +20,8 @@ import (
 //	config/KIND/NAME    {setting: value}; KIND is topic, broker or group
 //	counter/NAME        a number: the next that has not been given (partition, producer, replica: a raft id of the
 //	                    metadata partition)
+//	counter/feature/NAME
+//	                    the level at which a feature is finalized; counter/features is the epoch of all (features.go)
 //	counter/recovered/TIME/N
 //	                    the metadata was recovered, in microseconds since 1970; the value is the end of the partition
 //	                    numbers from N on that the lost majority may have given (Image.GiveUp)

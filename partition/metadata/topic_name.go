@@ -8,10 +8,11 @@ import (
 	"troupe/partition/kafka"
 )
 
-// The topics that are the cluster's own: the log of its metadata, and that of its groups' offsets.
+// The topics that are the cluster's own: the logs of its metadata, of its groups' offsets, and of its transactions.
 const (
-	MetadataTopic = "__cluster_metadata"
-	OffsetsTopic  = "__consumer_offsets"
+	MetadataTopic     = "__cluster_metadata"
+	OffsetsTopic      = "__consumer_offsets"
+	TransactionsTopic = "__transaction_state"
 )
 
 // TopicNameMax is how long a topic's name may be, as in Kafka, where it had to fit a folder's name.

@@ -86,7 +86,7 @@ func (x *simStates) noted(n *simNode, p kafka.PartitionNumber, state []byte) {
 // gives it, and where the log begins, with its epochs. Where segments begin and what a snapshot holds is for each
 // replica to decide.
 func readState(b []byte) (index consensus.Index, says, begins string, err error) {
-	const format = 5
+	const format = 6
 	if len(b) == 0 || b[0] != format {
 		return 0, "", "", fmt.Errorf("a checkpoint has another form than %d, which this simulation can read", format)
 	}
@@ -132,6 +132,13 @@ func readState(b []byte) (index consensus.Index, says, begins string, err error)
 		fmt.Fprintf(&out, "\nproducer %d in epoch %d", get(), signed())
 		for m := get(); m > 0; m-- {
 			fmt.Fprintf(&out, ", %d to %d at %d, %d", get(), get(), signed(), signed())
+		}
+		signed() // its last timestamp, which a snapshot lacks where the sender does not know the feature level yet
+		if get() == 1 {
+			fmt.Fprintf(&out, ", open from %d", signed())
+		}
+		if get() == 1 {
+			fmt.Fprintf(&out, ", transaction %d has ended in coordinator epoch %d", get(), signed())
 		}
 	}
 	out.WriteString("\nvoters, learners, outgoing, learners next")

@@ -42,6 +42,7 @@ func Conformance(t *testing.T, open func(t *testing.T) *Harness) {
 		{"entries replace what stands at their index and above", truncate},
 		{"entries come in portions", portions},
 		{"batches are read by offset", readByOffset},
+		{"aborted transactions come and go with their markers", abortedTransactions},
 		{"timestamps are found", seekTimestamp},
 		{"a snapshot replaces what lies below", snapshot},
 		{"a reset deletes what lies above too", reset},

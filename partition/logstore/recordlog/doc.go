@@ -39,7 +39,7 @@
 //     valid, and a client can't hide a valid frame in a record.
 //   - Of a record batch that checksum covers only the header. That holds the batch's own checksum, which covers
 //     the records and was verified when the batch arrived. So records are not passed over a second time on their way
-//     in.
+//     in. A transaction's marker is covered whole.
 //   - On Linux files are written with O_DIRECT where the file system allows it: filling the page cache costs more CPU
 //     than all else on the way of a record. Without O_DIRECT the same whole blocks go through the page cache.
 //     So do the files that a reader is about to want (Log.NoteReader, Writer.CacheNext). A file is written in one way

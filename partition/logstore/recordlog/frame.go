@@ -110,7 +110,7 @@ func (f *Frame) encode(header *[headerBytes]byte, seed uint32, isLast bool) {
 
 func (f *Frame) checksum(header []byte, seed uint32) uint32 {
 	covered := f.Data
-	if f.RecordBatch() != nil {
+	if b := f.RecordBatch(); b != nil && !b.IsControl() { // a start reads the record of a marker
 		covered = covered[:record.HeaderSize]
 	}
 	sum := crc32.Update(seed^uint32(f.Position), castagnoli, header[4:headerBytes])
