@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -110,4 +111,13 @@ func wanted(version int16, p *fetchedPartition) kmsg.FetchResponseTopicPartition
 		w.CurrentLeader.LeaderID, w.CurrentLeader.LeaderEpoch = int32(p.leader), int32(p.leaderEpoch)
 	}
 	return w
+}
+
+// A transaction that reaches from one answer of a partition into the next is named once.
+func TestMergeAborted(t *testing.T) {
+	a, b := partition.AbortedTransaction{ProducerID: 4, FirstOffset: 8}, partition.AbortedTransaction{FirstOffset: 9}
+	got := mergeAborted([]partition.AbortedTransaction{a}, []partition.AbortedTransaction{a, b})
+	if !slices.Equal(got, []partition.AbortedTransaction{a, b}) {
+		t.Errorf("%v", got)
+	}
 }

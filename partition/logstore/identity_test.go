@@ -210,3 +210,22 @@ func TestBeginAnew(t *testing.T) {
 		t.Errorf("another node takes the folder: %v", err)
 	}
 }
+
+// A folder of the first format with a record log keeps its records, and has this format in its index once it is open.
+func TestFormatIsRaised(t *testing.T) {
+	o := small(vfs.NewMem())
+	s := open(t, o)
+	id := s.Identity()
+	id.Format = firstFormatOfRecordLog
+	if err := s.change(id, "be of an earlier format"); err != nil {
+		t.Fatal(err)
+	}
+	writeBatches(t, s, 2, 1, 3, 100)
+	s.Close()
+	s = open(t, o)
+	defer s.Close()
+	if id, err := readIdentity(s.index.db); id.Format != Format || err != nil {
+		t.Errorf("format %d: %v", id.Format, err)
+	}
+	expectBatches(t, s, 2, 1, 3)
+}
