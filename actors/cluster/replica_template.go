@@ -109,8 +109,12 @@ func (t *replicaTemplate) replicaOf(w wantedPartition) replica.Options {
 	}
 	o.Members, p.Config = o.MembersAndConfig()
 	i := slices.Index(coordinator.Topics(t.machines), w.name.Topic)
-	// A client may have made a topic of that name before it was a machine's.
-	if topic := t.followed.Load().Image.Topic(name.Topic); i < 0 || topic != nil && !topic.Internal {
+	if i < 0 {
+		return o
+	}
+	// An earlier version has let clients make a topic of that name.
+	if topic := t.followed.Load().Image.Topic(metadata.TransactionsTopic); topic != nil && !topic.Internal &&
+		name.Topic == topic.Name {
 		return o
 	}
 	machine := coordinator.Options{Kind: t.machines[i]}

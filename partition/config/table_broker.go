@@ -133,7 +133,8 @@ var broker = []Property{
 	},
 	{
 		Name: "producer.id.expiration.ms", Type: Int, Default: "86400000", Min: 1, Max: maxInt, Dynamic: true,
-		Doc: "How long an idempotent producer that writes nothing is remembered by a partition.",
+		Doc: "How long an idempotent producer that writes nothing is remembered by a partition. One that has " +
+			"had a transaction there is remembered for 15 minutes at least.",
 	},
 	{
 		Name: "replica.catchup.bytes.per.second", Type: Long, Default: "67108864", Min: 1 << 20, Max: 1 << 50,
